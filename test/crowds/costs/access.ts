@@ -7,11 +7,13 @@
 import { similarText } from "../../../harness/fixtures/colliding-names.ts";
 import {
   auth,
+  check,
   create,
   getAcl,
   getData,
   multi,
   OPEN,
+  remove,
   setAcl,
   setData,
   sync,
@@ -138,6 +140,7 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "long-acl-writes",
     what: "pipelines ACLs in which 8,000 entries are written out",
+    budget: { ms: 200, because: "a write is prepared in one step and applied in another" },
     async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a")]);
@@ -145,6 +148,43 @@ export const ACCESS: readonly Cost[] = [
       const entries = range(8000).map((i) => ({ perms: 31, scheme: "digest", id: `${i}:x` }));
       client.repeat(100, setAcl("/a", [...OPEN, ...entries]));
       await client.answered();
+    },
+  },
+  {
+    name: "short-multis-with-acls",
+    what: "pipelines multis of less than 4 KB with 170 IPv6 entries each through a follower",
+    servers: 3,
+    budget: { ms: 300, because: "40 of these multis may be under way, as for other long writes" },
+    async sendRequests(_, open) {
+      const acl = (i: number) => [
+        ...OPEN,
+        ...range(170).map((at) => ({ perms: 31, scheme: "ip", id: `::${(i + at).toString(16)}` })),
+      ];
+
+      const client = await open();
+      await client.call(
+        range(1200).map((i) => multi([create("/a", { acl: acl(i) }), remove("/a")])),
+      );
+    },
+  },
+  {
+    name: "first-acl-checks",
+    what: "makes 200 nodes with 5,000 ACL entries each, and then checks them all in one multi",
+    async sendRequests(_, open) {
+      const client = await open();
+      await authenticate(client, 1);
+
+      const paths = range(200).map((i) => `/${i}`);
+      for (const path of paths) {
+        const others = range(5000).map((i) => ({
+          perms: 31,
+          scheme: "digest",
+          id: `${i}${path}:x`,
+        }));
+        await client.call([create(path, { acl: [...others, ...authEntries(2)] })]);
+      }
+
+      await client.call([multi(paths.map((path) => check(path)))]);
     },
   },
   {

@@ -132,6 +132,8 @@ describe("a write that stores an ACL counts by the entries of that ACL", () => {
   const writes = {
     setACL: (acl: Acl[]) => op.setAcl("/a", acl),
     create: (acl: Acl[]) => op.create("/a/b", { acl, data: "some data", flags: SEQUENTIAL }),
+    multi: (acl: Acl[]) =>
+      op.multi([op.setData("/a", "x"), op.create("/a/b", { acl }), op.remove("/a/b")]),
   };
 
   describe.each(Object.entries(writes))("%s", (_, writeOf) => {
@@ -151,8 +153,14 @@ describe("a write that stores an ACL counts by the entries of that ACL", () => {
     });
   });
 
-  test("entries `auth` count in a multi too", () => {
-    const write = op.multi([op.check("/a"), writes.create(authEntries(500))]);
-    expect(submittedTogether(write, 16)).toBe(1);
+  test.each(Object.entries(writes))("a %s that is cut off anywhere is answered", (_, writeOf) => {
+    const client = new StandaloneServer().connect();
+    const [type, write] = writeOf([...authEntries(1), ...digestEntries(1)]);
+    const record = op.bytesOf(write);
+
+    for (let length = 0; length < record.length; length++) {
+      const { err } = client.one(type, (writer) => writer.raw(record.subarray(0, length)));
+      expect(err, `${length} bytes`).toBe(ErrorCode.MARSHALLINGERROR);
+    }
   });
 });

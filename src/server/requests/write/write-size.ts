@@ -4,6 +4,8 @@
  * under way, and some requests must count with more than their length: those that set a quota,
  * remove a subtree, store a long ACL, or come from a client with many identities.
  */
+import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
+import { readOpType, skipChange } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { ACL_ENTRY_MEMORY_BYTES } from "../../tree/acl/acl-cache.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
@@ -17,7 +19,7 @@ const MAX_COUNTED_BYTES = 2 ** 20;
 /** Counted for each node that a recursive remove deletes: its path is in the txn. */
 const REMOVED_NODE_BYTES = 128;
 
-/** Size of the length that precedes a path, a node's data or an ACL. */
+/** Size of the length that precedes a path. */
 const LENGTH_BYTES = 4;
 
 const CREATE_OPS: readonly number[] = [
@@ -36,55 +38,66 @@ export function hiddenBytesOf(request: PendingRequest, login: Login, tree: DataT
   if (op !== OpCode.setData && maySetQuota(op, bytes, start, end)) return MAX_COUNTED_BYTES;
 
   const removed = keeperWrite?.removedNodes(tree, MAX_COUNTED_BYTES / REMOVED_NODE_BYTES) ?? 0;
-
-  // An ACL takes time for each entry, however short that is. Every ACL has one entry, so the first
-  // is nothing special.
-  const furtherEntries = Math.max(0, aclLengthOf(request) - 1);
+  const removedBytes = removed * REMOVED_NODE_BYTES;
 
   // A follower sends the client's identities to the leader with each write.
-  const hiddenBytes =
-    removed * REMOVED_NODE_BYTES +
-    furtherEntries * ACL_ENTRY_MEMORY_BYTES +
-    expansionBytesOf(request, login) +
-    login.identityBytes;
-  return Math.min(hiddenBytes, MAX_COUNTED_BYTES);
-}
+  const { identityBytes } = login;
 
-/**
- * The number of entries that the ACL of a create or a setACL claims to have; 0 for other writes. In
- * a multi, entries are not counted, because its operations take as much time for each byte.
- */
-function aclLengthOf({ op, bytes, start, end }: PendingRequest): number {
-  if (op !== OpCode.setACL && !CREATE_OPS.includes(op)) return 0;
-
-  // The ACL follows the path, and in a create also the data. A length of -1 stands for null.
-  let at = start;
-  for (let fields = op === OpCode.setACL ? 1 : 2; fields > 0; fields--) {
-    if (at + LENGTH_BYTES > end) return 0;
-    at += LENGTH_BYTES + Math.max(0, bytes.readInt32BE(at));
-  }
-
-  return at + LENGTH_BYTES > end ? 0 : bytes.readInt32BE(at);
+  return Math.min(removedBytes + aclBytesOf(request, login) + identityBytes, MAX_COUNTED_BYTES);
 }
 
 /** The scheme `auth` as it is encoded in an ACL: its length, then its letters. */
 const AUTH_SCHEME = Buffer.from("\0\0\0\x04auth");
 
-/** Each ACL entry `auth` becomes one entry for each identity of the client. */
-function expansionBytesOf({ op, bytes, start, end }: PendingRequest, login: Login): number {
-  if (op === OpCode.setData || login.identityBytes === 0) return 0;
+/**
+ * What the ACLs in a write count for. Validating, encoding and storing an entry takes much longer
+ * than its few bytes suggest, so each counts with the memory that it will take. The first entry of
+ * an ACL is free, because every ACL has at least one.
+ */
+function aclBytesOf({ op, bytes, start, end }: PendingRequest, login: Login): number {
+  if (op !== OpCode.setACL && op !== OpCode.multi && !CREATE_OPS.includes(op)) return 0;
 
-  const bytesPerExpansion = login.authInfo.length * ACL_ENTRY_MEMORY_BYTES + login.identityBytes;
-  const record = bytes.subarray(start, end);
+  // An entry `auth` becomes one entry for each identity of the client.
+  const expansionBytes = login.authInfo.length * ACL_ENTRY_MEMORY_BYTES + login.identityBytes;
 
   let total = 0;
-  let at = record.indexOf(AUTH_SCHEME);
-  while (at >= 0 && total < MAX_COUNTED_BYTES) {
-    total += bytesPerExpansion;
-    at = record.indexOf(AUTH_SCHEME, at + 1);
-  }
+  const countAcl = (reader: JuteReader): void => {
+    const length = reader.vectorCount();
+    for (let index = 0; index < length; index++) {
+      reader.int(); // permissions
 
+      if (reader.skipIfNext(AUTH_SCHEME)) {
+        total += expansionBytes;
+      } else {
+        reader.skip(); // scheme
+      }
+      reader.skip(); // id
+
+      if (index > 0) total += ACL_ENTRY_MEMORY_BYTES;
+    }
+  };
+
+  try {
+    forEachAcl(op, new JuteReader(bytes, start, end), countAcl);
+  } catch (error) {
+    // The leader refuses an invalid record, after it has decoded as much as was counted here.
+    if (!(error instanceof JuteError)) throw error;
+  }
   return total;
+}
+
+/** Goes through the record of a write, and lets `passAcl` move the reader past each ACL. */
+function forEachAcl(op: number, reader: JuteReader, passAcl: (reader: JuteReader) => void): void {
+  if (op === OpCode.setACL) {
+    reader.skip(); // path
+    passAcl(reader);
+  } else if (op === OpCode.multi) {
+    for (let type = readOpType(reader); type !== null; type = readOpType(reader)) {
+      skipChange(reader, type, passAcl);
+    }
+  } else {
+    skipChange(reader, op, passAcl);
+  }
 }
 
 /** The end of the path of a quota's statistics node. Creating that node sets the quota. */

@@ -143,7 +143,10 @@ const LIST_BYTES = 320;
 /** What V8 needs for an entry of a stored list, besides its texts. */
 export const ACL_ENTRY_MEMORY_BYTES = 128;
 
-/** About how much of the heap a stored list takes. Its entries hold most of its text once more. */
+/**
+ * About how much of the heap a stored list takes. Each scheme and id is there twice: in its entry,
+ * and in the list's text.
+ */
 function memoryOf({ acl, text }: Pick<CachedAcl, "acl" | "text">): number {
   return LIST_BYTES + acl.length * ACL_ENTRY_MEMORY_BYTES + 2 * Buffer.byteLength(text);
 }
@@ -167,7 +170,7 @@ function textOf(acl: readonly Acl[]): string {
     text += `${perms} ${scheme.length} ${id.length} ${scheme}${id}`;
   }
 
-  // Most lists have one entry, which is converted faster than it is remembered.
+  // Most lists have one entry. Building their text again is faster than putting it into `texts`.
   if (acl.length > 1) texts.set(acl, text);
   return text;
 }

@@ -123,7 +123,7 @@ function authExpansionOf(allIds: readonly Id[], schemes: readonly string[]): Aut
 
 /** Keeps the first of equal entries, in order. */
 function withoutDuplicates(acl: readonly Acl[]): readonly Acl[] {
-  // Usually even the ids differ, and that is much faster to find out.
+  // If all ids differ, as they usually do, no key needs to be built for each entry.
   if (new Set(acl.map(({ id }) => id)).size === acl.length) return acl;
 
   const seen = new Set<string>();
