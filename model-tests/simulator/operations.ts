@@ -11,6 +11,7 @@ import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
 import type { Heal, Route } from "../../harness/processes/testbed.ts";
 import { noticedDamage } from "../../linearizability/nemeses/damage.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
+import { MAX_REPAIRS } from "../../spec/storage/storage.machine.ts";
 import { counterOf, type ServerId, type Zxid } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "../../src/server/admin/admin-commands.ts";
@@ -764,6 +765,9 @@ export const EXACT_FAULTS = {
   "wrong tree": async (context) => {
     const { cluster, server } = context;
     if (!(await commitEverywhere(context))) return;
+
+    // A process that has been repaired this often rightly ends at the next wrong tree.
+    if (server.process.server!.counters.repairs >= MAX_REPAIRS) return;
 
     const repairs = () => cluster.servers.map(({ process }) => process.server!.counters.repairs);
     const expected = repairs().map((count, index) => count + Number(index + 1 === server.id));
