@@ -61,6 +61,12 @@ export class Life implements LinkOwner {
   #epochAnnounced: number | null = null;
   #synchronizing = false;
   #serving = false;
+  /**
+   * The learners that were connected when the broadcast phase began, and have not had their event
+   * SERVING yet. The chart whose ACK has completed the quorum is in the middle of a step then. So it
+   * gets the event a moment later, and by then the phase may be over again.
+   */
+  readonly #awaitingServing = new Set<string>();
   /** The number that the last line had within this life. */
   #lastNumber = 1;
   /** The position of the line that is being checked, for messages. */
@@ -344,7 +350,11 @@ export class Life implements LinkOwner {
         if (!this.#synchronizing) missing("that the leader is in the synchronization phase");
         return;
       case "SERVING":
-        if (!this.#serving) missing("that the leader is in the broadcast phase");
+        if (this.#serving) {
+          this.#awaitingServing.delete(name);
+        } else if (!this.#awaitingServing.has(name)) {
+          missing("that the leader is in the broadcast phase");
+        }
         return;
 
       case "MASTER_CONNECTED":
@@ -471,17 +481,20 @@ export class Life implements LinkOwner {
         return;
       case "broadcast.open":
         this.#serving = true;
+        for (const learner of this.#learners.keys()) this.#awaitingServing.add(learner);
         return;
       case "broadcast.close":
         this.#serving = false;
         return;
       case "leader.tellUpToDate":
+        if (this.#awaitingServing.delete(name)) return;
         if (!this.peer.hot("LEARNER_CAUGHT_UP") && !this.#servesObservers) {
           this.refuse("admitted", "LEARNER_CAUGHT_UP", "that the leader is in the broadcast phase");
         }
         return;
       case "leader.tellLinkClosed":
         this.#learners.delete(name);
+        this.#awaitingServing.delete(name);
         if (!chart.matches("closed")) {
           this.refuse(
             "chart-step",
