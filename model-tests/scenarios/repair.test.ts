@@ -523,6 +523,33 @@ describe("a tree that differs", () => {
     },
   );
 
+  test("ends a process that has been repaired three times already", async () => {
+    const { ensemble, leader, followers, paths } = await written();
+    const victim = followers[0]!;
+    const damages = () => codes(victim).filter((code) => code === "DAMAGED").length;
+
+    // The servers compare their trees at each txn, and a new session is one.
+    const commitTxn = () =>
+      ensemble.get(ensemble.client({ servers: `${leader.name}:2181` }).exists("/"));
+
+    for (const repairs of [1, 2, 3]) {
+      corrupt(victim, paths[3]!);
+      await commitTxn();
+      await ensemble.until(() => damages() === repairs, 4 * BEAT_MS);
+      await allServe(ensemble);
+
+      await commitTxn();
+      await ensemble.run(BEAT_MS);
+    }
+
+    corrupt(victim, paths[3]!);
+    await commitTxn();
+    await ensemble.until(() => victim.exit !== null, 4 * BEAT_MS);
+    expect(victim.exit?.reason).toContain("The fault keeps returning");
+    expect(ensemble.serving()).toHaveLength(2);
+    await expectKept(ensemble, paths);
+  });
+
   test("stays without a vote after a power failure", async () => {
     const { ensemble, leader, followers, paths } = await written();
     const [victim, other] = followers as [SimServer, SimServer];
