@@ -52,6 +52,7 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   { code: "TORN_RECORD", cause: "torn write", afterMs: 0 },
   { code: "TORN_RECORD", cause: "damage", afterMs: 0 },
   { code: "SNAPSHOT_SKIPPED", cause: "damage", afterMs: 0 },
+  { code: "SNAPSHOT_AHEAD_OF_LOG", cause: "damage", afterMs: 0 },
   { code: "EPOCH_RESTORED", cause: "damage", afterMs: 0 },
   { code: "SET_ASIDE", cause: "damage", afterMs: 0 },
   { code: "needless snapshot", cause: "damage", afterMs: 0 },
