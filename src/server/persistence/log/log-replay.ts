@@ -374,8 +374,10 @@ export class LogReplay {
       logger({
         level: "warn",
         message:
-          "The snapshot contains parts of transactions that are missing from the log. This " +
-          "server gets them again when it synchronizes with a leader.",
+          "The snapshot contains parts of transactions that are missing from the log. The log " +
+          "has lost its end, or was copied before the snapshot. As a follower, this server gets " +
+          "those transactions again. If it runs alone or is elected, clients may see incomplete " +
+          "transactions: in that case, use the files of another server or of a backup.",
         data: { code: "SNAPSHOT_AHEAD_OF_LOG", log: last, snapshot: formatZxid(this.#fuzzyUpTo) },
       });
     }
