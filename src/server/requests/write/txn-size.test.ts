@@ -63,7 +63,10 @@ describe("every txn can be read by any server with the same settings:", () => {
       client.ask(...op.closeSession);
       server.commit();
 
-      expect(bodyOf(server.entries.at(-1)).type).toBe(OpCode.closeSession);
+      // The txn lists as many of the nodes as fit.
+      const body = bodyOf(server.entries.at(-1));
+      const paths = body.type === OpCode.closeSession ? (body.paths ?? []) : [];
+      expect(paths.length).toBeGreaterThan(20);
       expect(longest(server)).toBeLessThanOrEqual(4096);
       expect(server.database.ephemeralCount).toBe(0);
     },
