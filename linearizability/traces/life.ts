@@ -62,9 +62,9 @@ export class Life implements LinkOwner {
   #synchronizing = false;
   #serving = false;
   /**
-   * The learners that were connected when the broadcast phase began, and have not had their event
-   * SERVING yet. The chart whose ACK has completed the quorum is in the middle of a step then. So it
-   * gets the event a moment later, and by then the phase may be over again.
+   * The learners that were connected when the broadcast phase began, and have not got SERVING yet.
+   * A learner's ACK can begin that phase. Its chart is then still handling the ACK, so SERVING has
+   * to wait, and the phase may be over before the event is delivered.
    */
   readonly #awaitingServing = new Set<string>();
   /** The number that the last line had within this life. */

@@ -139,8 +139,8 @@ export const ACCESS: readonly Cost[] = [
   },
   {
     name: "long-acl-writes",
-    what: "pipelines ACLs in which 8,000 entries are written out",
-    budget: { ms: 200, because: "a write is prepared in one step and applied in another" },
+    what: "pipelines ACLs with 8,000 explicit entries",
+    budget: { ms: 200, because: "one such write takes up to 50 ms, and cannot be interrupted" },
     async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a")]);

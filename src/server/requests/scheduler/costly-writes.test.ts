@@ -140,7 +140,7 @@ describe("a write that stores an ACL counts by the entries of that ACL", () => {
     test.each([
       { what: "250 identities times 32 entries `auth`", identities: 250, acl: authEntries(32) },
       { what: "16 identities times 500 entries `auth`", identities: 16, acl: authEntries(500) },
-      { what: "8,000 entries that are written out", identities: 0, acl: digestEntries(8000) },
+      { what: "8,000 explicit entries", identities: 0, acl: digestEntries(8000) },
     ])("$what are submitted alone", ({ identities, acl }) => {
       expect(submittedTogether(writeOf(acl), identities)).toBe(1);
     });

@@ -51,8 +51,8 @@ const AUTH_SCHEME = Buffer.from("\0\0\0\x04auth");
 
 /**
  * What the ACLs in a write count for. Validating, encoding and storing an entry takes much longer
- * than its few bytes suggest, so each counts with the memory that it will take. The first entry of
- * an ACL is free, because every ACL has at least one.
+ * than its few bytes suggest. The memory that it will take is a better measure of that time, so
+ * each entry counts with its memory. The first one is free, because every ACL has at least one.
  */
 function aclBytesOf({ op, bytes, start, end }: PendingRequest, login: Login): number {
   if (op !== OpCode.setACL && op !== OpCode.multi && !CREATE_OPS.includes(op)) return 0;
@@ -80,7 +80,7 @@ function aclBytesOf({ op, bytes, start, end }: PendingRequest, login: Login): nu
   try {
     forEachAcl(op, new JuteReader(bytes, start, end), countAcl);
   } catch (error) {
-    // The leader refuses an invalid record, after it has decoded as much as was counted here.
+    // An invalid record costs little: the leader only decodes it up to the error, and refuses it.
     if (!(error instanceof JuteError)) throw error;
   }
   return total;

@@ -129,7 +129,7 @@ function parseIpv6(text: string): Address | null {
   return [0, 2, 4, 6].map((at) => (group(at) << 16) | group(at + 1));
 }
 
-/** Groups of up to four hex digits, with one colon between them. There may be none. */
+/** Parses groups of up to four hex digits, separated by colons. An empty text has no groups. */
 function parseGroups(text: string): number[] | null {
   if (text === "") return [];
   if (!/^[0-9a-f]{1,4}(:[0-9a-f]{1,4}){0,7}$/i.test(text)) return null;
