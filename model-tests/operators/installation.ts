@@ -44,6 +44,9 @@ const MARK_LAG_MS = 250;
 
 const CLIENT_TIMEOUT_MS = 4000;
 
+/** How often the operator looks at servers that are starting. */
+const POLL_MS = 100;
+
 /** No server runs so long without a restart, unless the run waits for the holder's expiry. */
 export const HOLDER_TIMEOUT_MS = 300_000;
 
@@ -80,14 +83,16 @@ export class Installation {
   readonly #histories = new Histories();
   readonly #contents = new Map<Host, Content>();
   readonly #intact = new Set<Host>();
+  readonly #startsInOrder: boolean;
   #foundings = 0;
   #lines = 0;
 
   /** The source of the decisions of the lock's holders, which do not depend on the operator's. */
   readonly #holders: Random;
 
-  constructor(site: Site, seed: number, { withoutCommands = false } = {}) {
+  constructor(site: Site, seed: number, { withoutCommands = false, startsInOrder = false } = {}) {
     this.site = site;
+    this.#startsInOrder = startsInOrder;
     this.usesCommands = site.commands !== null && !withoutCommands;
     this.random = Random.of(seed, "start");
     this.#holders = Random.of(seed, "holders");
@@ -248,13 +253,20 @@ export class Installation {
 
   /** Waits until each of these servers has ended or serves steadily, or has had time enough. */
   async untilSettled(hosts: readonly Host[]): Promise<void> {
-    const POLL_MS = 100;
     let calmPolls = 0;
 
     for (let waitedMs = 0; waitedMs < this.site.patienceMs && calmPolls < 3; waitedMs += POLL_MS) {
       await this.site.sleep(POLL_MS);
       const states = await Promise.all(hosts.map((host) => !host.isRunning || host.serves()));
       calmPolls = states.every(Boolean) ? calmPolls + 1 : 0;
+    }
+  }
+
+  /** Waits until a server has opened its client port or has ended, or has had time enough. */
+  async #untilListening(host: Host): Promise<void> {
+    for (let waitedMs = 0; waitedMs < this.site.patienceMs; waitedMs += POLL_MS) {
+      if (!host.isRunning || host.output.includes("binding to port")) return;
+      await this.site.sleep(POLL_MS);
     }
   }
 
@@ -292,6 +304,7 @@ export class Installation {
       const pauseMs = random.pick([0, 0, 0, 1000]);
       this.note(`start ${host.id}${pauseMs > 0 ? ", and wait" : ""}`);
       host.start(config);
+      if (this.#startsInOrder) await this.#untilListening(host);
       await site.sleep(pauseMs);
       if (pauseMs > 0 && members.some(({ isRunning }) => !isRunning)) areTogether = false;
     }

@@ -12,6 +12,11 @@ export interface SequenceOptions {
   readonly episodes: number;
   /** Whether to do only what can also be done with Apache ZooKeeper, for a comparison. */
   readonly withoutCommands?: boolean;
+  /**
+   * Whether each of our processes listens before the next one is started. Otherwise a later one may
+   * overtake it, and the others may have elected a leader before it can vote.
+   */
+  readonly startsInOrder?: boolean;
 }
 
 export interface Sequence {

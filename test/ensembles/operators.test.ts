@@ -22,18 +22,20 @@ async function runOn(kind: ServerKind, options: SequenceOptions): Promise<Sequen
 }
 
 // Many sequences have several right results, depending on who wins an election, or on how many
-// files there are to copy while clients write. These have one.
+// files there are to copy while clients write. These have one, if our servers start in order.
+// In sequence 11, server 2 has run alone, and must take part in the first election. If it comes too
+// late, it cannot prove that the leader has its last change, and waits for the operator.
 test.skipIf(!hasApache).each([3, 11])(
   `sequence %i ends with the tree that it has on Apache${unless(hasApache, "Apache ZooKeeper")}`,
   { timeout: 300_000 },
   async (seed) => {
     const options = { seed, episodes: 2, withoutCommands: true };
-    const ours = await runOn("zoetrope", options);
+    const ours = await runOn("zoetrope", { ...options, startsInOrder: true });
     const theirs = await runOn("apache", options);
 
     expect(ours.failure).toBeNull();
     expect(theirs.failure).toBeNull();
-    expect(ours.outcomes).toEqual(theirs.outcomes);
+    expect(ours.outcomes, ours.steps.join("\n")).toEqual(theirs.outcomes);
   },
 );
 
