@@ -28,7 +28,7 @@ import {
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
-import { NO_NODE, RECORD_BYTES } from "../../tree/store/znode-records.ts";
+import { NO_NODE, RECORD_BYTES, type Znode } from "../../tree/store/znode-records.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
@@ -104,6 +104,9 @@ export class PrepareChange {
   /** At most this many nodes must be counted for its further quotas. */
   #countedNodes = 0;
 
+  /** For each node on which these quotas are set, its descendants in the tree. Null if none is. */
+  #descendantCounts: Map<Znode, number> | null = null;
+
   /** Number of nodes that the recursive removes of the current request have looked at. */
   #searchedNodes = 0;
 
@@ -135,6 +138,7 @@ export class PrepareChange {
     this.#spareBytes.left = spareBytes;
     this.#hasSetQuota = false;
     this.#countedNodes = 0;
+    this.#descendantCounts = null;
     this.#searchedNodes = 0;
     this.exceededLimit = null;
   }
@@ -559,12 +563,23 @@ export class PrepareChange {
   #maxDescendants(path: string): number {
     if ((this.#records.get(path)?.childCount ?? 0) === 0) return 0;
 
-    const { tree } = this.#database;
-    const node = tree.get(path);
-    const inTree = node === undefined ? 0 : tree.descendantCount(node, MAX_COUNTED_NODES + 1);
+    const node = this.#database.tree.get(path);
+    const inTree = node === undefined ? 0 : this.#descendantsInTree(node);
 
     // Any pending change may add a node there, also those of the current multi.
     return inTree + this.#records.pendingChanges;
+  }
+
+  /** The tree does not change while a request is prepared, so one count for each node is enough. */
+  #descendantsInTree(node: Znode): number {
+    this.#descendantCounts ??= new Map();
+
+    let count = this.#descendantCounts.get(node);
+    if (count === undefined) {
+      count = this.#database.tree.descendantCount(node, MAX_COUNTED_NODES + 1);
+      this.#descendantCounts.set(node, count);
+    }
+    return count;
   }
 
   /**

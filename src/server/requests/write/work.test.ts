@@ -84,12 +84,31 @@ describe("recursive removes", () => {
 });
 
 describe("the quotas of one multi", () => {
+  const recounts = (count: number) =>
+    times(count, () => [op.create(statsOf("/a")), op.remove(statsOf("/a"))]).flat();
+
   test("cannot have its own new nodes counted a thousand times", () => {
     const { multi } = stage();
     multi([op.create("/zookeeper/quota/a")]);
 
-    const recounts = times(1000, () => [op.create(statsOf("/a")), op.remove(statsOf("/a"))]).flat();
-    expect(multi([...withChildren("/a", 2000), ...recounts])).toBe(ErrorCode.BADARGUMENTS);
+    expect(multi([...withChildren("/a", 2000), ...recounts(1000)])).toBe(ErrorCode.BADARGUMENTS);
+  });
+
+  test("are refused after one count of a subtree that they name again and again", () => {
+    const { multi } = stage();
+    multi([op.create("/zookeeper/quota/a"), ...withChildren("/a", 10_000)]);
+
+    const items = itemsOf(() => expect(multi(recounts(200))).toBe(ErrorCode.BADARGUMENTS));
+    expect(items).toBeLessThan(2 * 10_000);
+  });
+
+  test("are judged by the present size of a subtree, not by that in an earlier multi", () => {
+    const { multi } = stage();
+    multi([op.create("/zookeeper/quota/a"), ...withChildren("/a", 1)]);
+    expect(multi(recounts(200))).toBe(ErrorCode.OK);
+
+    multi(withChildren("/a/more", 10_000));
+    expect(multi(recounts(200))).toBe(ErrorCode.BADARGUMENTS);
   });
 
   test("may be many if they cover few nodes, however large the tree is", () => {
