@@ -47,10 +47,11 @@ export const EPHEMERAL = 1;
 export const ALMOST_MIB = MIB - 1024;
 
 /**
- * The multis of `createMany` are small enough that they do not themselves delay other clients. The
- * case `multis` tests larger ones.
+ * The multis of `createMany` must not themselves delay other clients, or they would hide what the
+ * case is about. The first one takes eight times as long as later ones, because V8 has not
+ * optimized the server's code yet. The case `multis` tests large multis.
  */
-const CREATES_OF_MULTI = 1000;
+const CREATES_OF_MULTI = 100;
 
 /** The numbers from 0 to `count - 1`. */
 export const range = (count: number): number[] =>

@@ -113,12 +113,21 @@ export const READS: readonly Cost[] = [
   },
   {
     name: "counting",
-    what: "pipelines 10,000 getAllChildrenNumber on a tree of 100,000 nodes",
+    what:
+      "pipelines getAllChildrenNumber on a tree of 100,000 nodes: " +
+      "10,000 of the root, 200 of a subtree, and 200 more behind a write",
     async sendRequests(_, open) {
       const client = await open();
       await createMany(client, "/many", 100_000);
       client.repeat(10_000, plain(OpCode.getAllChildrenNumber, "/"));
       await client.answered();
+
+      // The server knows the size of the whole tree. Only a subtree makes it visit the nodes.
+      const counts = range(200).map(() => plain(OpCode.getAllChildrenNumber, "/many"));
+      await client.call(counts);
+
+      // Reads that wait for a write all become ready at the same moment.
+      await client.call([create("/other"), ...counts]);
     },
   },
   {

@@ -118,6 +118,25 @@ export const WRITES: readonly Cost[] = [
     },
   },
   {
+    name: "nested-quotas",
+    what: "sets quotas on 10 nested nodes in one multi, which have 100,000 nodes below them",
+    budget: {
+      ms: 300,
+      because: "a multi may have a million nodes counted, when it is prepared and when applied",
+    },
+    async sendRequests(_, open) {
+      const client = await open();
+      const paths = range(10).map((depth) => "/a".repeat(depth + 1));
+      await client.call(paths.flatMap((path) => [create(path), create(`/zookeeper/quota${path}`)]));
+      await createMany(client, `${paths.at(-1)}/many`, 100_000);
+
+      const stats = paths.map((path) => `/zookeeper/quota${path}/zookeeper_stats`);
+      const setAll = multi(stats.map((path) => create(path)));
+      const removeAll = multi(stats.map((path) => remove(path)));
+      await client.call(range(10).flatMap(() => [setAll, removeAll]));
+    },
+  },
+  {
     name: "quota-text",
     what: "writes below a quota whose limits are a text of 1 MB",
     settings: ["enforceQuota=true"],
