@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { execaNode } from "execa";
-import { afterAll, describe, expect, test } from "vitest";
+import { execa, execaNode } from "execa";
+import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
@@ -33,13 +33,14 @@ const faults = (out: string, ...args: string[]) =>
 const check = (out: string) => tool("linearizability/main.js", `--under=${out}`);
 
 const runIn = (out: string) => openRun(newestRuns(join(folder, out))[0]!);
-const source = (name: string) => quoted(join(import.meta.dirname, "programs", name));
+const sourceFile = (name: string) => join(import.meta.dirname, "programs", name);
+const source = (name: string) => quoted(sourceFile(name));
 
 /** All three programs at once, since each run takes half a minute. */
 const programs = (home: string) =>
   [
     `${kazooPython} ${source("kazoo_recipes.py")}`,
-    `java -XX:TieredStopAtLevel=1 -cp '${curatorClassPath}' ${source("CuratorRecipes.java")}`,
+    `java -XX:TieredStopAtLevel=1 -cp ${quoted(`${curatorClassPath}:${folder}`)} CuratorRecipes`,
     `PYTHONPATH=${quoted(`${clickHouseHome}`)} python3 ${source("clickhouse_tables.py")} ${home}`,
     "wait",
   ].join(" & ");
@@ -51,6 +52,12 @@ describe.skipIf(!isInstalled)(
   `kazoo, Curator and ClickHouse${unless(isInstalled, "one of them")}`,
   { timeout: 300_000 },
   () => {
+    // A run lasts for a fixed time. On a busy machine, compiling could use up all of it.
+    beforeAll(async () => {
+      const options = ["-cp", `${curatorClassPath}`, "-d", folder];
+      await execa("javac", [...options, sourceFile("CuratorRecipes.java")]);
+    }, 120_000);
+
     test("get only legal answers under faults, with the servers' logs and without", async () => {
       const schedule = ["--nemesis=kill-leader,partition-clients", "--fault-seconds=3"];
       const { all } = await faults("sound", `--run=${programs("a")}`, "--seconds=23", ...schedule);
