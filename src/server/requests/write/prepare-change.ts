@@ -104,7 +104,7 @@ export class PrepareChange {
   /** At most this many nodes must be counted for its further quotas. */
   #countedNodes = 0;
 
-  /** For each node on which these quotas are set, its descendants in the tree. Null if none is. */
+  /** The results of `#descendantsInTree` for the current request; null until there is one. */
   #descendantCounts: Map<Znode, number> | null = null;
 
   /** Number of nodes that the recursive removes of the current request have looked at. */
