@@ -18,6 +18,7 @@ import { quoted } from "../../harness/processes/shell.ts";
 import { inSession } from "../../harness/processes/survey.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
+import { programOf } from "../../linearizability/checker/other-evidence.ts";
 import { assertRobustVerdict } from "../../linearizability/checker/self-test/incomplete-records.ts";
 import { OPS } from "../../linearizability/history/operations.ts";
 import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
@@ -90,12 +91,20 @@ describe.skipIf(!isInstalled)(
       const { stdout } = await tool("scripts/mutants/demo-main.js", ...args);
       expect(stdout).toContain("verdict: violation of");
 
+      // The run's own final reads can meet the bug too, which would say nothing about programs.
       const run = runIn("planted");
+      const { violations, history } = checkRun(run, { traces: false });
+      const { procs } = programOf(run.folder!)!;
+      const ofPrograms = violations.filter(({ ops }) =>
+        procs.includes(history.operations.proc[ops[0]!]!),
+      );
+      expect(ofPrograms, "violations in the answers to the programs").not.toEqual([]);
+
       const lines = readFileSync(run.historyFile, "utf8").trimEnd().split("\n");
       const options = { ...run.manifest, logs: null, budgets: [100], diagnoses: false };
       assertRobustVerdict(
         lines.map((line) => JSON.parse(line) as object),
-        (history) => checkHistory(history, options),
+        (damaged) => checkHistory(damaged, options),
         { numRuns: 3 },
       );
     });
