@@ -9,6 +9,7 @@ import {
   addWatch,
   check,
   create,
+  exists,
   multi,
   remove,
   setData,
@@ -122,7 +123,7 @@ export const WRITES: readonly Cost[] = [
     what: "sets quotas on 10 nested nodes in one multi, which have 100,000 nodes below them",
     budget: {
       ms: 300,
-      because: "a multi may have a million nodes counted, when it is prepared and when applied",
+      because: "the server counts a million nodes to prepare such a multi, and again to apply it",
     },
     async sendRequests(_, open) {
       const client = await open();
@@ -133,7 +134,12 @@ export const WRITES: readonly Cost[] = [
       const stats = paths.map((path) => `/zookeeper/quota${path}/zookeeper_stats`);
       const setAll = multi(stats.map((path) => create(path)));
       const removeAll = multi(stats.map((path) => remove(path)));
-      await client.call(range(10).flatMap(() => [setAll, removeAll]));
+
+      // A refused multi would cost less. Its error is not in the reply's header, so `exists` asks.
+      client.onReply = ({ err }) => {
+        if (err !== 0) throw new Error(`The quotas were not set: a reply has the error ${err}.`);
+      };
+      await client.call(range(10).flatMap(() => [setAll, exists(stats[0]!), removeAll]));
     },
   },
   {
