@@ -53,25 +53,25 @@ test("a server whose host name cannot be resolved yet listens as soon as it can"
 
   const { sockets: host, inputs, told } = sockets();
   host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
-  await vi.waitUntil(() => told.length > 0);
+  await expect.poll(() => told.length > 0).toBe(true);
   expect(told).toEqual([
     `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. ` +
       "It is tried again every second.",
   ]);
 
   resolves = true;
-  await vi.waitUntil(() => inputs.length > 0, { timeout: 5000 });
+  await expect.poll(() => inputs.length > 0).toBe(true);
   expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
 
   const client = connect(port!, "127.0.0.1");
-  await vi.waitUntil(() => inputs.length > 1);
+  await expect.poll(() => inputs.length > 1).toBe(true);
   client.destroy();
 });
 
 test("an address of another machine causes an error at once", async () => {
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "client", host: "192.0.2.1", number: 2181 });
-  await vi.waitUntil(() => inputs.length > 0);
+  await expect.poll(() => inputs.length > 0).toBe(true);
   expect(inputs).toEqual([
     { type: "LISTEN_FAILED", port: "client", error: "the address is not one of this machine" },
   ]);
@@ -85,7 +85,7 @@ test("a port between servers is open at each of its addresses until it is closed
   for (const address of hosts) {
     host.listen({ type: "listen", port: "quorum", host: address, number: port! });
   }
-  await vi.waitUntil(() => inputs.length === 2);
+  await expect.poll(() => inputs.length === 2).toBe(true);
 
   const reached = (address: string) =>
     new Promise<boolean>((resolve) => {
@@ -102,10 +102,10 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "client", host: "127.0.0.1", number: port! });
-  await vi.waitUntil(() => inputs.length > 0);
+  await expect.poll(() => inputs.length > 0).toBe(true);
   const client = connect(port!, "127.0.0.1").pause();
   onTestFinished(() => void client.destroy());
-  await vi.waitUntil(() => inputs.length > 1);
+  await expect.poll(() => inputs.length > 1).toBe(true);
   const socket = (inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>).socket;
 
   // More than fits into the kernel's socket buffer.
@@ -128,7 +128,7 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
     left -= chunk.length;
   });
   client.resume();
-  await vi.waitUntil(() => left === 0, { timeout: 10_000 });
+  await expect.poll(() => left === 0).toBe(true);
   expect(Buffer.concat(received).toString("latin1", zeros.length)).toBe(expected);
 });
 
@@ -136,17 +136,17 @@ test("a connection that this server closes while output waits is reported withou
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "client", host: "127.0.0.1", number: port! });
-  await vi.waitUntil(() => inputs.length > 0);
+  await expect.poll(() => inputs.length > 0).toBe(true);
 
   // The client reads nothing, so the output stays in the server.
   const client = connect(port!, "127.0.0.1").pause();
   onTestFinished(() => void client.destroy());
-  await vi.waitUntil(() => inputs.length > 1);
+  await expect.poll(() => inputs.length > 1).toBe(true);
   const { socket } = inputs[1] as Extract<Input, { type: "SOCKET_ACCEPTED" }>;
 
   for (let i = 0; i < 32; i++) host.write(socket, Buffer.alloc(2 ** 20), null);
   host.destroy(socket);
-  await vi.waitUntil(() => inputs.length > 2);
+  await expect.poll(() => inputs.length > 2).toBe(true);
   expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket }]);
 });
 
@@ -174,11 +174,27 @@ test("a peer that does not read its election messages is disconnected", async ()
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
   host.listen({ type: "listen", port: "election", host: "127.0.0.1", number: port! });
-  await vi.waitUntil(() => inputs.length > 0);
+  await expect.poll(() => inputs.length > 0).toBe(true);
   const client = connect(port!, "127.0.0.1").pause();
   onTestFinished(() => void client.destroy());
-  await vi.waitUntil(() => inputs.length > 1);
+  await expect.poll(() => inputs.length > 1).toBe(true);
   for (let i = 0; i < 32; i++) host.write(1, Buffer.alloc(2 ** 20), null);
-  await vi.waitUntil(() => inputs.length > 2);
+  await expect.poll(() => inputs.length > 2).toBe(true);
   expect(inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket: 1 }]);
+});
+
+test("a closed election socket ends even if its peer never closes", async () => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs } = sockets();
+  host.listen({ type: "listen", port: "election", host: "127.0.0.1", number: port! });
+  await expect.poll(() => inputs).toHaveLength(1);
+  const peer = connect({ port: port!, host: "127.0.0.1", allowHalfOpen: true });
+  onTestFinished(() => void peer.destroy());
+  await expect.poll(() => inputs).toHaveLength(2);
+
+  vi.useFakeTimers({ toFake: ["setTimeout"] });
+  host.close(1);
+  vi.advanceTimersByTime(60_000).useRealTimers();
+
+  await expect.poll(() => inputs.slice(2)).toEqual([{ type: "SOCKET_CLOSED", socket: 1 }]);
 });

@@ -67,6 +67,9 @@ const ATTEMPTS_PER_WARNING = 30;
  */
 const MAX_UNSENT_ELECTION_BYTES = 256 * 1024;
 
+/** How long another server has to close its side of a connection that this server has closed. */
+const LINGER_MS = 10_000;
+
 /**
  * A socket stores its own data, and all sockets share the same listeners, because there may be
  * thousands.
@@ -327,6 +330,15 @@ export class Sockets {
     // Further data from the other side is ignored, but must be read; otherwise its FIN would not be
     // noticed.
     socket.resume();
+
+    // A peer that has lost its power sends no FIN. The server destroys such a client's socket
+    // later, but it has already forgotten an election socket.
+    if ((socket as HostSocket).isForElection) {
+      socket.once(
+        "close",
+        setLongTimeout(() => this.destroy(id), LINGER_MS),
+      );
+    }
   }
 
   /** Closes a connection at once, and drops the output that still waits. */
