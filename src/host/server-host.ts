@@ -8,11 +8,9 @@
  * replies of one turn share a write to their socket, and its txns share an fsync.
  */
 
-import { performance } from "node:perf_hooks";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { messageOf } from "../common/errors.ts";
-import type { Cryptography } from "../common/io/cryptography.ts";
-import type { Environment, Logger, LogMessage } from "../common/io/environment.ts";
+import type { Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { onProgress } from "../common/progress.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
@@ -24,11 +22,13 @@ import type { Database } from "../server/tree/database.ts";
 import { watchKeytab } from "./config/keytab-watch.ts";
 import { prepareDirectories, recordServerId } from "./config/load-config.ts";
 import { MembershipFiles } from "./config/membership-files.ts";
+import { syncExistingNames } from "./disk/directories.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
 import { claimDirectories, writeMarks } from "./disk/directory-marks.ts";
 import { diskDirs, NodeDisk } from "./disk/disk.ts";
 import { LineFile } from "./disk/line-file.ts";
 import { replaceTree } from "./disk/replace-tree.ts";
+import { cryptography, environment } from "./environment.ts";
 import { hostFacts, maxFileDescriptors } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
@@ -69,31 +69,6 @@ const INTERNAL_ERROR_EXIT_CODE = 2;
 /** How many of the last steps of the statecharts are logged with an internal error. */
 const STEPS_IN_CRASH_LOG = 10;
 
-const environment: Environment = {
-  monotonicMs: () => performance.now(),
-  wallMs: Date.now,
-  random: () => Math.random(),
-};
-
-/**
- * Node's crypto module is loaded at its first use, because that takes half as long as loading all
- * statecharts, and many servers never need it.
- */
-const crypto = () => process.getBuiltinModule("node:crypto");
-
-const cryptography: Cryptography = {
-  hash: (algorithm, bytes) => crypto().createHash(algorithm).update(bytes).digest(),
-  hmac: (algorithm, key, bytes) => crypto().createHmac(algorithm, key).update(bytes).digest(),
-  aesCbc: (direction, key, bytes) => {
-    const { createCipheriv, createDecipheriv } = crypto();
-    const create = direction === "encrypt" ? createCipheriv : createDecipheriv;
-    return create(`aes-${8 * key.length}-cbc`, key, Buffer.alloc(16))
-      .setAutoPadding(false)
-      .update(bytes);
-  },
-  randomBytes: (count) => crypto().randomBytes(count),
-};
-
 /**
  * Logs the warnings about the settings, prepares and locks the data directories, and starts a
  * server with them.
@@ -120,6 +95,7 @@ export async function runServer(
 
   try {
     const dirs = diskDirs(config.dataDir, config.dataLogDir);
+    await syncExistingNames([dirs.snap, dirs.log]);
     const lostLog = await claimDirectories(dirs, logger, {
       member: config.standalone ? null : config,
     });

@@ -19,7 +19,8 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
-import { loadConfig, makeDirectory, readText } from "../../host/config/load-config.ts";
+import { loadConfig, readText } from "../../host/config/load-config.ts";
+import { makeDirectory } from "../../host/disk/directories.ts";
 import { readIfThere } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
 import { parseProperties } from "../../server/config/properties.ts";

@@ -8,11 +8,11 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
 import { execa, type Subprocess } from "execa";
-import { makeDirectory } from "../../host/config/load-config.ts";
+import { makeDirectory } from "../../host/disk/directories.ts";
 import { lockDirectories } from "../../host/disk/directory-lock.ts";
 import { StartError } from "../../host/start-error.ts";
 import { runnable, UsageError } from "../command-line.ts";
@@ -313,7 +313,7 @@ async function prepare(wanted: EnsemblePlan): Promise<{ plan: EnsemblePlan; rele
   const superPassword = inDirectory(dataDir, () => readOrCreateSecret(superPasswordFile(plan)));
   for (const member of plan.members) {
     inDirectory(member.directory, () => {
-      mkdirSync(member.directory, { recursive: true });
+      makeDirectory(member.directory);
       writeFileSync(join(member.directory, "myid"), `${member.id}\n`);
       writeFileSync(join(member.directory, "zoo.cfg"), zooCfg(plan, member, superPassword));
     });

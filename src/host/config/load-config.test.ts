@@ -3,13 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { ConfigError } from "../../server/config/config.ts";
-import {
-  loadConfig,
-  makeDirectory,
-  prepareDirectories,
-  StartError,
-  startFailure,
-} from "./load-config.ts";
+import { makeDirectory } from "../disk/directories.ts";
+import { loadConfig, prepareDirectories, StartError, startFailure } from "./load-config.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-config-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -3,9 +3,9 @@
  * settings name, and prepares the data directories. The parsing itself is in src/server/config.
  * Each failure is a ConfigError or a StartError, whose message is one sentence for the operator.
  */
-import { accessSync, constants, existsSync, mkdirSync, readFileSync, statSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
-import { dirname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { getHeapStatistics } from "node:v8";
 import { parseServerId } from "../../../spec/vocabulary.ts";
 import {
@@ -19,6 +19,7 @@ import {
 } from "../../server/config/config.ts";
 import type { Memory } from "../../server/config/keys/limit-keys.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
+import { makeDirectory } from "../disk/directories.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
 import { memoryLimitBytes } from "../host-facts.ts";
@@ -190,34 +191,6 @@ export function prepareDirectories(config: {
       });
     }
   }
-}
-
-/**
- * Creates a directory with its parents. Node's own `recursive` option never returns if a directory
- * cannot be created in an existing one, as in /proc. `mode` does not apply to the parents.
- */
-export function makeDirectory(path: string, mode = 0o777): void {
-  const parent = dirname(path);
-  if (parent === path || tryMakeDirectory(path, mode)) return;
-
-  makeDirectory(parent);
-
-  // If the directory still cannot be created, the second call throws the reason.
-  if (!tryMakeDirectory(path, mode)) mkdirSync(path, mode);
-}
-
-/**
- * Returns whether the directory exists afterwards; false if its parent is missing. An existing
- * directory is no error, because another server may create the same parents at the same time.
- */
-function tryMakeDirectory(path: string, mode: number): boolean {
-  try {
-    mkdirSync(path, mode);
-  } catch (error) {
-    if (codeOf(error) === "ENOENT") return false;
-    if (codeOf(error) !== "EEXIST" || !statSync(path).isDirectory()) throw error;
-  }
-  return true;
 }
 
 /** The message for a failed start, instead of a stack trace; null for internal errors. */

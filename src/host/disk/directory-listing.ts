@@ -1,9 +1,9 @@
 /**
- * Lists and creates the directories of a server. A file that a listing overlooks looks like a file
- * that never existed, so whatever the listing does not understand is an error.
+ * Lists the directories of a server. A file that a listing overlooks looks like a file that never
+ * existed, so whatever the listing does not understand is an error.
  */
-import { mkdir, readdir, readlink, stat } from "node:fs/promises";
-import { dirname, join } from "node:path";
+import { readdir, readlink, stat } from "node:fs/promises";
+import { join } from "node:path";
 import type { ListedFile } from "../../common/io/disk-io.ts";
 import { isEssential } from "../../server/persistence/file-names.ts";
 
@@ -40,26 +40,6 @@ async function refuseUnlessRemoved(path: string, { exists }: { exists: boolean }
     ? `${path} is not a regular file. Replace it with the data file of that name`
     : `${path} is a link to ${target}, which does not exist. Mount its volume, or put it back`;
   throw Object.assign(new Error(message), { code: "EINVAL" });
-}
-
-/**
- * Creates a directory and those above it, unless it exists. Node's own recursive `mkdir` is not
- * used, because it never ends if a parent exists and can hold nothing, like a removed directory.
- */
-export async function createDirectory(path: string, mode: number): Promise<void> {
-  const create = () =>
-    mkdir(path, { mode }).catch((error: unknown) => {
-      if (!isErrno(error, "EEXIST")) throw error;
-    });
-
-  try {
-    await create();
-  } catch (error) {
-    if (!isErrno(error, "ENOENT") || dirname(path) === path) throw error;
-
-    await createDirectory(dirname(path), mode);
-    await create();
-  }
 }
 
 /** Whether a call of node:fs has failed with this code, such as ENOENT. */

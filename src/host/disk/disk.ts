@@ -17,7 +17,8 @@ import { dirname, join, resolve, sep } from "node:path";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { isTemporary } from "../../server/persistence/file-names.ts";
-import { createDirectory, isErrno, listFiles } from "./directory-listing.ts";
+import { createDirectory, syncDirectory } from "./directories.ts";
+import { isErrno, listFiles } from "./directory-listing.ts";
 import { deflate, GunzipReader } from "./gzip.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
@@ -51,9 +52,6 @@ const SWEEP_MS = 1000;
 
 /** Shorter reads are not taken as a sign that a snapshot is being loaded. */
 const MIN_READ_AHEAD_BYTES = 256 * 1024;
-
-/** The errors of systems that cannot sync a directory. */
-const UNSUPPORTED_CODES = ["EPERM", "EISDIR", "EINVAL", "ENOTSUP"];
 
 interface OpenFile {
   readonly handle: FileHandle;
@@ -161,7 +159,7 @@ export class NodeDisk {
     if (!sync || !isPlainWrite) return false;
 
     const bytes = effect.bytes[0]!;
-    if (!file.appender.canAppend(offset, bytes.length)) return false;
+    if (bytes.length === 0 || !file.appender.canAppend(offset, bytes.length)) return false;
 
     file.end = Math.max(file.end, offset + bytes.length);
     file.appender.append(bytes, offset, (error) => {
@@ -592,24 +590,4 @@ async function unlinkIfThere(path: string): Promise<void> {
   } catch (error) {
     if (!isErrno(error, "ENOENT")) throw error;
   }
-}
-
-/**
- * Makes created, renamed and removed directory entries durable. Apache ZooKeeper does not do this.
- */
-export async function syncDirectory(dir: string): Promise<void> {
-  const handle = await open(dir, constants.O_RDONLY).catch(unlessUnsupported);
-  try {
-    await handle?.sync().catch(unlessUnsupported);
-  } finally {
-    await handle?.close();
-  }
-}
-
-/**
- * Throws the error, unless it says that the system cannot sync a directory. Windows and some
- * network file systems cannot, and keep its entries safe in their own way.
- */
-function unlessUnsupported(error: unknown): undefined {
-  if (!UNSUPPORTED_CODES.some((code) => isErrno(error, code))) throw error;
 }

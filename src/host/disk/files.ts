@@ -6,7 +6,7 @@ import { readFileSync, type Stats } from "node:fs";
 import { chmod, chown, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { codeOf, reason, StartError } from "../start-error.ts";
-import { syncDirectory } from "./disk.ts";
+import { syncDirectory } from "./directories.ts";
 
 /**
  * Replaces a file atomically and durably.

@@ -3,6 +3,7 @@
  * damaged end of a standalone server's history and keeps a copy of it.
  */
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { environment } from "../../../host/environment.ts";
 import {
   commandFor,
   type ServerPaths,
@@ -16,7 +17,6 @@ import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import {
   asideDirs,
-  environment,
   historyOf,
   keepingOwner,
   openDirectory,

@@ -3,14 +3,15 @@
  * backup, its `version-2` folder, or a single log or snapshot. All commands in this folder accept
  * these forms.
  */
-import { chmodSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
+import { chmodSync, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { formatZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
-import type { Environment } from "../../../common/io/environment.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
+import { makeDirectory } from "../../../host/disk/directories.ts";
 import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
 import { copyPermissions, readIfThere } from "../../../host/disk/files.ts";
+import { environment } from "../../../host/environment.ts";
 import type { ServerPaths } from "../../../server/config/operator-advice.ts";
 import { storageConfig } from "../../../server/config/storage-config.ts";
 import { DiskClient } from "../../../server/persistence/disk-client.ts";
@@ -29,13 +30,6 @@ const GROUP_AND_OTHERS = 0o077;
 
 /** The permission bits without those for execution. */
 const READ_AND_WRITE_BITS = 0o666;
-
-/** The real clock and randomness, for the parts of the server's code that the commands run. */
-export const environment: Environment = {
-  monotonicMs: () => performance.now(),
-  wallMs: Date.now,
-  random: Math.random,
-};
 
 /** Where the files are that an argument refers to. */
 export interface Place {
@@ -157,9 +151,7 @@ export function asideDirs(directory: string, after: Zxid): DiskDirs {
  */
 export function makePrivate(directory: string): DiskDirs {
   const dirs = diskDirs(directory, directory);
-  for (const path of [directory, dirs.snap]) {
-    mkdirSync(path, { recursive: true, mode: OWNER_ONLY.directory });
-  }
+  makeDirectory(dirs.snap, OWNER_ONLY.directory, OWNER_ONLY.directory);
 
   const { mode, uid } = statSync(dirs.snap);
   const isOpenToOthers = (mode & GROUP_AND_OTHERS) !== 0;

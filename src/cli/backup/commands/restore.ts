@@ -11,13 +11,14 @@ import { escapeLines } from "../../../common/untrusted-text.ts";
 import { readClientConfiguration } from "../../../host/config/client-configuration.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { removeMarks } from "../../../host/disk/directory-marks.ts";
+import { environment } from "../../../host/environment.ts";
 import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf, UsageError } from "../../command-line.ts";
 import { applyChanges, compareWithLive } from "../live-restore.ts";
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
-import { environment, historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
+import { historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
 
 export const restoreCommandLine = commandLine(
   "zoetrope restore",

@@ -4,21 +4,22 @@
  * and writes that tree into all directories as the beginning of a new history.
  */
 
-import { mkdirSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { readdirSync, realpathSync, statSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { isWholeEnsemble } from "../../../../spec/ensemble/histories.ts";
 import { formatZxid } from "../../../../spec/vocabulary.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
+import { makeDirectory } from "../../../host/disk/directories.ts";
 import { hasLostLog, removeMarks } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { copyPermissions } from "../../../host/disk/files.ts";
+import { environment } from "../../../host/environment.ts";
 import { commandFor, withRealPaths } from "../../../server/config/operator-advice.ts";
 import { asidePrefix } from "../../../server/persistence/set-aside.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
 import { Refusal } from "../refusal.ts";
 import { type Copy, examine, planSalvage, replaceHistory, type SalvagePlan } from "../salvage.ts";
 import {
-  environment,
   historyOf,
   keepingOwner,
   type OpenDirectory,
@@ -143,7 +144,7 @@ async function prepareIfEmpty(where: string): Promise<void> {
   const isNewVolume = names.length === 0 || names.includes("myid");
   if (names.includes("version-2") || !isNewVolume) return;
 
-  mkdirSync(join(where, "version-2"));
+  makeDirectory(join(where, "version-2"));
   await copyPermissions(stats, join(where, "version-2"));
 }
 
