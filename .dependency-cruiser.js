@@ -125,6 +125,7 @@ const LAYERS = {
     imports: [
       ...TESTING,
       ...TOOLING,
+      "src/host",
       "src/client/system",
       "src/cli/backup",
       "src/cli/(four-letter-query|start/free-ports).ts",

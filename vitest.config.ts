@@ -26,9 +26,9 @@ const PROJECTS = {
     "model-tests/models/commands.test.ts",
     "linearizability/traces/ensemble.test.ts",
     "src/cli/start/free-ports.test.ts",
-    "src/host/disk/{directory-lock,disk-append,log-appender}.test.ts",
+    "src/host/disk/{directory-lock,disk-append,durability,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
-    "src/host/tls/{certificate-stores,peer-certificate,tls-transport}.test.ts",
+    "src/host/tls/{certificate-stores,peer-certificate,socket-contract,tls-transport}.test.ts",
     "test/{alerts,crowds,fuzz,matrix}/*.test.ts",
   ],
 

@@ -7,7 +7,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { Cluster } from "../../harness/processes/cluster.ts";
-import { straceLacks } from "../../harness/processes/disk/strace.ts";
+import { attachingLacks } from "../../harness/processes/disk/strace.ts";
 import { apacheClassPath, apacheVersion } from "../../harness/processes/installed.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
 import { systemOf } from "../../harness/processes/system.ts";
@@ -115,7 +115,7 @@ async function attempt(
   scenario: Scenario,
   kind: ServerKind,
 ): Promise<Measurement | string> {
-  const lack = scenario.needsSlowDisks ? straceLacks() : null;
+  const lack = scenario.needsSlowDisks ? attachingLacks() : null;
   if (lack !== null) return lack;
 
   const directory = join(plan.directory, scenario.name, kind);

@@ -11,7 +11,7 @@ import type { ServerProcess } from "../server-process.ts";
 import type { System } from "../system.ts";
 import type { DataFiles, Disks, Facility, Heal } from "../testbed.ts";
 import { fillDisk, freeDisk } from "./fill-disk.ts";
-import { injectIntoSyncs, killTraced, straceLacks, traceWrites } from "./strace.ts";
+import { attachingLacks, injectIntoSyncs, killTraced, straceLacks, traceWrites } from "./strace.ts";
 import { type UnsyncedWrite, unsyncedWrites } from "./unsynced.ts";
 
 /** Size of the file system that contains one server's data. */
@@ -21,7 +21,7 @@ const SMALL_DISK = "64m";
 export function processesLack(facility: Facility, { kind, isWrapped }: System): string | null {
   switch (facility) {
     case "failing syncs":
-      return isWrapped ? "the id of the server's own process is not known" : straceLacks();
+      return isWrapped ? "the id of the server's own process is not known" : attachingLacks();
     case "power failures":
       return kind === "zoetrope"
         ? straceLacks()

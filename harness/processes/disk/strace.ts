@@ -9,6 +9,7 @@ import { execa, execaSync } from "execa";
 import type { Launch } from "../launch.ts";
 import type { ServerProcess } from "../server-process.ts";
 import { until } from "../until.ts";
+import { renamedUnsynced, unsyncedChanges } from "./unsynced.ts";
 
 /** The cached result of `probe`; undefined before the first call. */
 let missing: string | null | undefined;
@@ -37,7 +38,20 @@ function probe(): string | null {
   });
 
   if (code === "ENOENT") return "strace is not installed";
-  return exitCode === 0 ? null : "strace may not attach to processes here";
+  return exitCode === 0 ? null : "strace may not trace processes here";
+}
+
+/**
+ * Why strace cannot attach to a process that runs already; null if it can. Many systems allow that
+ * only to root (Yama's ptrace_scope), although anybody may trace a child.
+ */
+export function attachingLacks(): string | null {
+  if (straceLacks() !== null) return straceLacks();
+
+  // A tracer that can attach ends the sleeping process at once.
+  const script = "sleep 60 & strace -e inject=all:signal=KILL -p $! || { kill $!; false; }";
+  const { failed } = execaSync("sh", ["-c", script], { reject: false, stdio: "ignore" });
+  return failed ? "strace may not attach to a running process here" : null;
 }
 
 export interface Injection {
@@ -57,26 +71,57 @@ const DURABLE_CALLS = "fsync,fdatasync,pwrite64,pwritev";
  */
 const TRACED_WRITE_DELAY_US = 4000;
 
+/** System calls that change a file or a name without making it durable. */
+const CHANGING_CALLS = "openat,write,writev,ftruncate,/^(mkdir|rename|unlink)";
+
 /**
- * Attaches to a running server, and affects all its file writes and syncs until `heal`. `what` is
- * in strace's syntax, such as `error=EIO`.
+ * Attaches to a running process, and affects its file writes and syncs until `heal`.
+ * @param what in strace's syntax, such as `error=EIO`
+ * @param calls only these system calls, separated by commas
  */
-export async function injectIntoSyncs(member: ServerProcess, what: string): Promise<Injection> {
-  const trace = ["-e", `trace=${DURABLE_CALLS}`, "-e", `inject=${DURABLE_CALLS}:${what}`];
-  const options = ["-f", "-o", "/dev/null", ...trace];
-  const tracer = execa("strace", [...options, "-p", String(member.pid)], {
+export async function injectIntoSyncs(
+  { pid }: { readonly pid: number },
+  what: string,
+  calls = DURABLE_CALLS,
+): Promise<Injection> {
+  const options = ["-o", "/dev/null", "-e", `trace=${calls}`, "-e", `inject=${calls}:${what}`];
+  return { heal: await attach(pid, options) };
+}
+
+/**
+ * Records in `traceFile` what this process does to files, until `stop`. The other functions tell
+ * what unsynced.ts finds below `directory` at the moment of their call. That is exact, because
+ * strace writes each line before it lets the system call return.
+ */
+export async function traceOwnFiles(directory: string, traceFile: string) {
+  const traced = ["-e", `trace=${DURABLE_CALLS},${CHANGING_CALLS}`, "-y", "-s", "0"];
+
+  // With this delay, a sync that nobody waits for is still under way when the test looks.
+  const delayed = ["-e", `inject=fsync,fdatasync:delay_enter=${TRACED_WRITE_DELAY_US}`];
+  const stop = await attach(process.pid, ["-o", traceFile, ...traced, ...delayed]);
+
+  const read = () => readFileSync(traceFile, "latin1");
+  const isInside = (finding: string) => finding.includes(directory);
+  return {
+    unsynced: () => unsyncedChanges(read()).filter(isInside),
+    renamedUnsynced: () => renamedUnsynced(read()).filter(isInside),
+    stop,
+  };
+}
+
+/** Attaches strace to all threads of a process. Returns the function that detaches it. */
+async function attach(pid: number, options: readonly string[]): Promise<() => Promise<void>> {
+  const tracer = execa("strace", ["-f", ...options, "-p", String(pid)], {
     reject: false,
     cleanup: true,
     stdin: "ignore",
   });
   await attached(tracer);
 
-  return {
-    heal: async () => {
-      // On SIGINT, strace detaches from the process before it ends.
-      tracer.kill("SIGINT");
-      await tracer;
-    },
+  return async () => {
+    // On SIGINT, strace detaches from the process before it ends.
+    tracer.kill("SIGINT");
+    await tracer;
   };
 }
 

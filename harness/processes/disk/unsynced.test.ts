@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { unsyncedWrites } from "./unsynced.ts";
+import { renamedUnsynced, unsyncedChanges, unsyncedWrites } from "./unsynced.ts";
 
 const log = "/d/log.1";
 
@@ -56,4 +56,27 @@ test("a write through a synchronous descriptor is durable when it returns, and n
     { file: "/d/other", offset: 0, length: 7 },
     { file: log, offset: 116, length: 50 },
   ]);
+});
+
+test.for([
+  'mkdir("/d/x", 0750)',
+  'mkdirat(AT_FDCWD</home>, "/d/x", 0750)',
+  'unlink("/d/x")',
+  'openat(AT_FDCWD</home>, "/d/x", O_RDWR|O_CREAT, 0644)',
+])("the name of %s is durable only after a sync of its directory", (call) => {
+  const notes = `10  ${call} = 0\n10  fsync(3</d/x>) = 0`;
+
+  expect(unsyncedChanges(notes)).toEqual(["the name /d/x"]);
+  expect(unsyncedChanges(`${notes}\n10  fsync(4</d>) = 0`)).toEqual([]);
+});
+
+test("unsynced content follows its file through a rename", () => {
+  const notes = [
+    '10  write(3</d/x.tmp>, ""..., 5) = 5',
+    '10  rename("/d/x.tmp", "/d/x") = 0',
+    "10  fsync(4</d>) = 0",
+  ].join("\n");
+
+  expect(unsyncedChanges(notes)).toEqual(["the content of /d/x"]);
+  expect(renamedUnsynced(notes)).toEqual(["/d/x"]);
 });

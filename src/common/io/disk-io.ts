@@ -73,8 +73,8 @@ export type DiskEffect =
       readonly level: number;
     }
   /**
-   * Writes at an offset, creating the file if necessary. With `sync`, data is made durable before
-   * the answer, and so is the file name if the file is new.
+   * Writes at an offset, creating the file if the offset is 0. With `sync`, this and all earlier
+   * writes to the file are made durable before the answer, and so is the file's name.
    */
   | {
       readonly type: "disk.write";

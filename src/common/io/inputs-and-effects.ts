@@ -5,6 +5,7 @@
  * A server is a deterministic object without I/O. The host passes everything that happens to the
  * server's `step` method as an *input* (received bytes, an expired timer). The server answers with
  * *effects*: requests for I/O as plain data, which the host performs strictly in order.
+ * docs/host-contract.md lists what a server assumes of its host, and the tests of each assumption.
  */
 
 import type { ServerId } from "../../../spec/vocabulary.ts";

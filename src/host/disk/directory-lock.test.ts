@@ -1,14 +1,11 @@
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { once } from "node:events";
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
+import { inCheckout } from "../../../harness/checkout.ts";
+import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
 import { lockDirectories } from "./directory-lock.ts";
-
-function temporaryDirectory(): string {
-  const directory = mkdtempSync(join(tmpdir(), "zoetrope-lock-"));
-  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-  return directory;
-}
 
 const warnings: string[] = [];
 const options = {
@@ -86,4 +83,39 @@ test("a directory that cannot be written to is named", async () => {
   const data = temporaryDirectory();
   mkdirSync(join(data, "zoetrope.lock"));
   await expect(lockDirectories([data], options)).rejects.toThrow(`Cannot lock ${data}: EISDIR`);
+});
+
+test("another process keeps its lock while it is frozen, and loses it when it is killed", async () => {
+  const data = temporaryDirectory();
+  const program = `
+    const { lockDirectories } = await import(process.argv[1]);
+    await lockDirectories([process.argv[2]], { purpose: "the holder" });
+    console.log("locked");
+    process.stdin.resume();`;
+  const module = inCheckout("build/src/host/disk/directory-lock.js");
+  const holder = execa(process.execPath, ["--input-type=module", "-e", program, module, data], {
+    reject: false,
+  });
+  onTestFinished(() => void holder.kill("SIGKILL"));
+  await once(holder.stdout, "data");
+
+  holder.kill("SIGSTOP");
+  await expect(lockDirectories([data], options)).rejects.toThrow(`process ${holder.pid} on`);
+
+  // The kernel must keep others out. The text says nothing to a process in another container.
+  writeFileSync(join(data, "zoetrope.lock"), "");
+  await expect(lockDirectories([data], options)).rejects.toThrow("in use by another process");
+
+  holder.kill("SIGKILL");
+  await holder;
+  (await lockDirectories([data], options))();
+});
+
+test("if one directory is refused, the others do not stay locked", async () => {
+  const free = temporaryDirectory();
+  const busy = temporaryDirectory();
+  onTestFinished(await lockDirectories([busy], options));
+
+  await expect(lockDirectories([free, busy], options)).rejects.toThrow(`${busy} is in use`);
+  (await lockDirectories([free], options))();
 });

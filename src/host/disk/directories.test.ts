@@ -1,7 +1,7 @@
 import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { syncDirectory } from "./disk.ts";
+import { syncDirectory } from "./directories.ts";
 
 test("a system that cannot sync a directory is accepted, and a failure of the disk is not", async () => {
   const handle = await open(tmpdir());

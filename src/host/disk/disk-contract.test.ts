@@ -1,0 +1,112 @@
+/**
+ * The real disk gives the answers of the simulated one (docs/host-contract.md). What is durable at
+ * each answer is the subject of durability.test.ts.
+ */
+import { hash } from "node:crypto";
+import { linkSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { diskScript, openRealDisk } from "../../../harness/hosts/disk-scripts.ts";
+import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
+import type { DiskInput } from "../../common/io/disk-io.ts";
+import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
+import { FakeDisk, LOSES_UNSYNCED } from "../../testing/host/fake-disk.ts";
+import { diskDirs } from "./disk.ts";
+
+const summaryOf = (bytes: Buffer) => `${bytes.length} bytes with the hash ${hash("sha1", bytes)}`;
+
+/** What a server relies on in an answer. */
+function meaningOf(input: DiskInput) {
+  if (input.type === "DISK_FAILED") return { id: input.id, code: input.code };
+
+  const files = input.files?.map(({ name, size }) => `${name}: ${size} bytes`).sort();
+  return { id: input.id, bytes: input.bytes && summaryOf(input.bytes), files };
+}
+
+function newDisk() {
+  const dirs = diskDirs(temporaryDirectory(), temporaryDirectory());
+  return { dirs, perform: openRealDisk(dirs) };
+}
+
+test.for([1, 2, 3, 4])("both disks give the same answers and files: seed %i", async (seed) => {
+  const { dirs, perform } = newDisk();
+  const simulated = new FakeDisk({ random: LOSES_UNSYNCED });
+  const expected: DiskInput[] = [];
+  simulated.attach((input) => expected.push(input));
+
+  // Consecutive effects on one file are started together, because the disk must keep their order.
+  const answers: Promise<DiskInput>[] = [];
+  let busyFile: string | null = null;
+  for (const effect of diskScript(seed, 150)) {
+    const file = "file" in effect ? `${effect.area}/${effect.file}` : null;
+    if (file === null || file !== busyFile) await Promise.all(answers);
+    busyFile = file;
+
+    answers.push(perform(effect));
+    simulated.perform(effect);
+    simulated.step();
+  }
+  expect((await Promise.all(answers)).map(meaningOf)).toEqual(expected.map(meaningOf));
+
+  for (const area of ["snap", "log"] as const) {
+    const files = simulated.files(area);
+    expect(readdirSync(dirs[area]).sort()).toEqual([...files.keys()].sort());
+    for (const [name, bytes] of files) {
+      expect(summaryOf(readFileSync(join(dirs[area], name))), name).toBe(summaryOf(bytes));
+    }
+  }
+});
+
+// The simulated disk has neither hard links nor open files, so the rest is only for the real one.
+
+const write = (file: string, offset: number, text: string) =>
+  ({
+    type: "disk.write",
+    id: 1,
+    area: "log",
+    file,
+    offset,
+    bytes: [Buffer.from(text)],
+    sync: true,
+  }) as const;
+
+test("a write that requires an unshared file does not change a backup of hard links", async () => {
+  const { dirs, perform } = newDisk();
+  await perform(write("epoch", 0, "1"));
+  linkSync(join(dirs.log, "epoch"), join(dirs.log, "backup"));
+
+  expect(await perform({ ...write("epoch", 0, "2"), requires: "unshared" })).toMatchObject({
+    code: "ESTALE",
+  });
+  expect(readFileSync(join(dirs.log, "backup"), "utf8")).toBe("1");
+});
+
+test("a backup of hard links keeps its commit mark", async () => {
+  const { dirs, perform } = newDisk();
+  await perform(write("backup", 0, "1"));
+  linkSync(join(dirs.log, "backup"), join(dirs.log, COMMIT_MARK_FILE));
+  await perform(write(COMMIT_MARK_FILE, 0, "2"));
+
+  expect(readFileSync(join(dirs.log, COMMIT_MARK_FILE), "utf8")).toBe("2");
+  expect(readFileSync(join(dirs.log, "backup"), "utf8")).toBe("1");
+});
+
+test("a missing file is not created by a write behind its beginning", async () => {
+  expect(await newDisk().perform(write("log.1", 5, "x"))).toMatchObject({ code: "ENOENT" });
+});
+
+test("the open log cannot be read once it has been removed", async () => {
+  const { dirs, perform } = newDisk();
+  await perform({ ...write("log.1", 0, "txn"), requires: "new" });
+  rmSync(join(dirs.log, "log.1"));
+
+  const read = {
+    type: "disk.read",
+    id: 2,
+    area: "log",
+    file: "log.1",
+    offset: 0,
+    length: 3,
+  } as const;
+  expect(await perform(read)).toMatchObject({ code: "ENOENT" });
+});
