@@ -2,8 +2,9 @@
  * A campaign is the search of the check `simulator`: it simulates one run for each of many
  * consecutive seeds, in worker threads. It also adds up what the runs have covered.
  */
-import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import { messageOf } from "../../src/common/errors.ts";
+import { answerOf } from "./run-limit.ts";
 import { STATES } from "./coverage.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
@@ -11,7 +12,7 @@ import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.
 import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
-/** Real time after which a run is given up. The average run takes half a second. */
+/** A run is given up when it has computed or hung for this long. Most take half a second. */
 const MAX_RUN_MS = 60_000;
 
 /** The module that a worker thread runs, and its `workerData`. */
@@ -96,14 +97,12 @@ export class Campaign {
         });
 
         worker.postMessage(schedule);
-        const [outcome] = (await once(worker, "message", {
-          signal: AbortSignal.timeout(MAX_RUN_MS),
-        }).catch((error: Error) => {
+        const outcome = (await answerOf(worker, { limitMs: MAX_RUN_MS, threads }).catch((error: Error) => {
           // The thread hangs or has crashed, so the next run gets a new one.
           void worker!.terminate();
           worker = null;
-          return [brokenOff(error)];
-        })) as [Outcome | CountedOutcome];
+          return brokenOff(error);
+        })) as Outcome | CountedOutcome;
 
         this.#add(outcome);
         if ("reach" in outcome) steering?.ended(schedule, outcome);
@@ -141,12 +140,8 @@ export class Campaign {
 export const BROKEN_OFF = "RunEnds";
 
 function brokenOff(error: Error): Outcome {
-  const detail =
-    error.name === "AbortError"
-      ? `The run is in a loop, after ${MAX_RUN_MS / 1000} s.`
-      : String(error);
   return {
-    failures: [{ name: BROKEN_OFF, detail }],
+    failures: [{ name: BROKEN_OFF, detail: messageOf(error) }],
     counts: new Map(),
     states: new Set(),
     steps: 0,

@@ -37,3 +37,11 @@ test("a change that the oracle accepts is no refactoring, and is shown", PATIENC
   expect(stdout).toMatch(/has executed last:\n.* src\/server\/server\.ts:\d+ +timers\.repeat/);
   expect(exitCode).toBe(1);
 });
+
+test("a change to which the oracle objects is a difference", PATIENCE, async () => {
+  const { exitCode, stdout } = await simulateWith(`${TICK} assert(false, "A bug.");`, "--changed");
+
+  expect(stdout).toContain("The oracle OBJECTS");
+  expect(stdout).toContain("The servers DIFFER from HEAD in 1 of 1 compared run.");
+  expect(exitCode).toBe(1);
+});

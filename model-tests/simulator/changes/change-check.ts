@@ -139,8 +139,9 @@ export class ChangeCheck implements Steering {
     );
   }
 
-  failed({ failures }: Outcome): void {
-    this.#violated.add(failures[0]!.name);
+  failed(outcome: Outcome): void {
+    this.#violated.add(outcome.failures[0]!.name);
+    if (!("compared" in outcome)) this.#report.addBrokenOff();
   }
 
   report(): boolean {

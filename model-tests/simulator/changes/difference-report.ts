@@ -48,6 +48,8 @@ export class DifferenceReport {
   #differingInLogs = 0;
   #parted = 0;
 
+  #hasBrokenOff = false;
+
   /** With `showsAll`, every kind is shown in full, also log messages and consequences. */
   constructor(commit: string, print: (text: string) => void, { showsAll = false } = {}) {
     this.#commit = commit;
@@ -81,6 +83,11 @@ export class DifferenceReport {
     }
   }
 
+  /** A run has hung or crashed, so there is nothing of it to compare. */
+  addBrokenOff(): void {
+    this.#hasBrokenOff = true;
+  }
+
   /** Prints a line for each kind. */
   printKinds(): void {
     if (this.#kinds.size === 0) return;
@@ -107,6 +114,9 @@ export class DifferenceReport {
   /** One sentence, which says no more than was compared. */
   get verdict(): string {
     const compared = `${this.#compared} compared ${this.#compared === 1 ? "run" : "runs"}`;
+    if (this.#hasBrokenOff && this.#differing === 0) {
+      return `The failing run did not end, so it could not be compared with ${this.#commit}.`;
+    }
     if (this.#compared === 0) return `No run was compared with ${this.#commit}.`;
     if (!this.hasDifferences) {
       return `The servers show no difference from ${this.#commit} in ${compared}.`;

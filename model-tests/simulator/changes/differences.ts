@@ -84,11 +84,13 @@ export function differencesBetween(before: Recording, now: Recording): Differenc
   }
 
   // The oracle also looks into the servers, so it may tell two runs apart that look the same.
-  const [failure] = before.outcome.failures;
-  if (failure !== undefined && now.outcome.failures.length === 0) {
-    const kind = `no longer violates ${failure.name}`;
+  const [earlier] = before.outcome.failures;
+  const [present] = now.outcome.failures;
+  if (earlier?.name !== present?.name) {
+    const { name, detail } = (present ?? earlier)!;
+    const kind = `${present === undefined ? "no longer" : "now"} violates ${name}`;
     const isLater = found("behaviour").length > 0;
-    differences.push({ aspect: "behaviour", kind, isLater, lines: [failure.detail], story: [] });
+    differences.push({ aspect: "behaviour", kind, isLater, lines: [detail], story: [] });
   }
   return { differences, haveParted: false };
 }
