@@ -86,7 +86,9 @@ const USAGE = [
 ].join("\n");
 
 const LOCK_POLL_MS = 100;
-const LOCK_TIMEOUT_MS = 120_000;
+
+/** On a busy machine, the layouts of the charts can take several minutes. */
+const LOCK_TIMEOUT_MS = 900_000;
 
 /**
  * Returns when these parts are up to date. Without a compiler (in a production installation), the

@@ -4,6 +4,7 @@
  * server. Without Linux's /proc/<pid>/schedstat, it is an ordinary clock.
  */
 import { readFileSync } from "node:fs";
+import { MAX_STEP_MS } from "./patient-clock.ts";
 
 export class CpuAdjustedClock {
   readonly #pids: () => readonly number[];
@@ -28,7 +29,8 @@ export class CpuAdjustedClock {
     const realMs = performance.now();
     const totalsMs = new Map(this.#pids().map((pid) => [pid, waitedMs(pid)]));
     const newWaitsMs = [...totalsMs].map(([pid, ms]) => ms - (this.#waitedMs.get(pid) ?? ms));
-    this.#elapsedMs += Math.max(0, realMs - this.#readAtMs - Math.max(0, ...newWaitsMs));
+    const ranMs = realMs - this.#readAtMs - Math.max(0, ...newWaitsMs);
+    this.#elapsedMs += Math.min(Math.max(0, ranMs), MAX_STEP_MS);
 
     this.#readAtMs = realMs;
     this.#waitedMs = totalsMs;

@@ -13,7 +13,7 @@ const SLF4J = "/usr/share/java/slf4j-simple.jar";
 
 /** Whether the command can be run, and succeeds. */
 function run(command: string, args: readonly string[]): boolean {
-  return !execaSync(command, args, { stdio: "ignore", reject: false, timeout: 30_000 }).failed;
+  return !execaSync(command, args, { stdio: "ignore", reject: false }).failed;
 }
 
 /** Class path of Apache ZooKeeper's server, shell and client library, or null. */

@@ -17,6 +17,7 @@ import {
   type ServerKind,
   zoetropeLauncher,
 } from "./launch.ts";
+import { setPatientTimeout } from "./patient-clock.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import type { Machine } from "./testbed.ts";
 import { until } from "./until.ts";
@@ -199,8 +200,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
     // A paused process handles SIGTERM only after SIGCONT.
     this.resume();
 
-    const timer = setTimeout(() => this.#signal("SIGKILL"), graceMs);
-    return this.ended.finally(() => clearTimeout(timer));
+    const cancel = setPatientTimeout(() => this.#signal("SIGKILL"), graceMs);
+    return this.ended.finally(cancel);
   }
 
   /** Sends SIGSTOP: the process exists, but does not respond. */

@@ -1,7 +1,9 @@
 /**
  * Waits in real time, for tests and tools that depend on another process. Each wait has a time
- * limit, after which it rejects with a description of what it has waited for.
+ * limit, after which it rejects with a description of what it has waited for. The limits stretch on
+ * a busy machine.
  */
+import { patientClock, setPatientTimeout } from "./patient-clock.ts";
 
 export interface UntilOptions {
   readonly timeoutMs?: number;
@@ -20,7 +22,7 @@ export interface UntilOptions {
 export async function until<T>(
   what: string,
   ask: () => Promise<T | null | undefined | false> | T | null | undefined | false,
-  { timeoutMs = 20_000, everyMs = 50, nowMs = () => performance.now() }: UntilOptions = {},
+  { timeoutMs = 20_000, everyMs = 50, nowMs = patientClock() }: UntilOptions = {},
 ): Promise<T> {
   const deadline = nowMs() + timeoutMs;
   for (;;) {
@@ -39,10 +41,10 @@ export function sleep(ms: number): Promise<void> {
 /** Returns the promise's result, or rejects if that takes longer than `timeoutMs`. */
 export function within<T>(timeoutMs: number, what: string, promise: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(
+    const cancel = setPatientTimeout(
       () => reject(new Error(`Gave up after ${timeoutMs} ms of waiting for: ${what}`)),
       timeoutMs,
     );
-    promise.then(resolve, reject).finally(() => clearTimeout(timer));
+    promise.then(resolve, reject).finally(cancel);
   });
 }

@@ -16,6 +16,7 @@ import { Random } from "../../src/testing/random.ts";
 import { adapterLacks } from "../given-ensemble/adapter.ts";
 import { GivenEnsemble } from "../given-ensemble/given-ensemble.ts";
 import {
+  type Floors,
   HISTORY_FILE,
   HISTORY_VERSION,
   MANIFEST_FILE,
@@ -32,7 +33,7 @@ import type { Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { PROGRAM_SETTINGS, ProgramLoad } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { quietMsOf, type RunPlan } from "./tiers.ts";
+import { floorsOnBusyMachine, quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -179,7 +180,8 @@ export async function run(options: RunOptions): Promise<RunResult> {
       throw new UsageError("None of these workloads can run on these servers.");
     }
 
-    writeJsonFile(RunManifest, manifestFile, manifest(options, given, settings, workloads));
+    const planned = manifest(options, given, settings, workloads);
+    writeJsonFile(RunManifest, manifestFile, planned);
 
     findings = await runPhases({
       ...plan,
@@ -195,7 +197,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
       sessionMs: SESSION_MS,
       faults: async (context) => {
         await program?.begun(context, plan.seconds * 1000);
-        await injectFaults(options, { cluster, recorder, random, nemeses }, context);
+        const faults = injectFaults(options, { cluster, recorder, random, nemeses }, context);
+        const floors = await floorsAfter(faults, cluster, options);
+        writeJsonFile(RunManifest, manifestFile, { ...planned, floors });
       },
     });
 
@@ -221,6 +225,30 @@ export async function run(options: RunOptions): Promise<RunResult> {
   if (cluster instanceof Cluster) findings.unshift(...cluster.crashes);
   const mishaps = given?.mishaps ?? [];
   return { findings, mishaps, skipped, interrupted, program: program?.summary };
+}
+
+/** Waits for the end of the faults. Returns floors that are fair for the CPU time they have had. */
+async function floorsAfter(
+  faults: Promise<void>,
+  cluster: Testbed,
+  { plan, say }: RunOptions,
+): Promise<Floors> {
+  const startMs = performance.now();
+  const adjustedStartMs = cluster.timeoutClockMs();
+
+  // The clock must be read often, because a killed process no longer tells how long it has waited.
+  const reading = setInterval(() => cluster.timeoutClockMs(), 1000);
+  await faults.finally(() => clearInterval(reading));
+
+  const cpuShare = (cluster.timeoutClockMs() - adjustedStartMs) / (performance.now() - startMs);
+  const lowered = plan.program ? null : floorsOnBusyMachine(plan.floors, cpuShare);
+  if (lowered === null) return plan.floors;
+
+  say(
+    `the machine is busy: the run has waited for a core for ${Math.round(100 - 100 * cpuShare)} % ` +
+      "of its time, so less throughput is required of it",
+  );
+  return lowered;
 }
 
 /** Starts the servers of the plan, or attaches to those that run already. */

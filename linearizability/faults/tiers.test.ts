@@ -1,7 +1,7 @@
 /** The run and the checker require the same floors. */
 import { expect, test } from "vitest";
 import { systemOf } from "../../harness/processes/system.ts";
-import { planRun, tierPlans } from "./tiers.ts";
+import { floorsOnBusyMachine, planRun, tierPlans } from "./tiers.ts";
 
 const subject = { seed: 1, load: 1, system: systemOf({}) } as const;
 
@@ -21,4 +21,17 @@ test("a run without such faults requires none", () => {
   for (const { floors } of tierPlans("nightly", subject)) {
     expect(floors.leaderChanges).toBeGreaterThanOrEqual(0);
   }
+});
+
+test("a busy machine lowers the floors of throughput, and no others", () => {
+  const others = { leaderChanges: 2, determinateShare: 0.95, recoveryWithinMs: 10_000 };
+  const floors = { completed: 8000, offeredPerSecond: 200, recoveredShare: 0.8, ...others };
+
+  expect(floorsOnBusyMachine(floors, 0.8)).toBeNull();
+  expect(floorsOnBusyMachine(floors, 0.375)).toEqual({
+    completed: 4000,
+    offeredPerSecond: 100,
+    recoveredShare: 0.4,
+    ...others,
+  });
 });

@@ -4,6 +4,7 @@
  * by the checker itself, without logs. Operations are identified by their index in the history.
  */
 
+import { cpuTimeMs } from "../../harness/cpu-time.ts";
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
 import { createsEphemeral } from "../checker/search/entries.ts";
@@ -17,7 +18,7 @@ import { shrink } from "./shrink.ts";
 /** Maximum number of operations to consider; those closest to the violation are chosen. */
 const MAX_RELATED = 3000;
 
-/** The time that shrinking one violation may take. */
+/** The CPU time that shrinking one violation may take. */
 const MAX_MS = 8000;
 
 /** The maximum number of states when an excerpt is searched. */
@@ -61,8 +62,8 @@ export function minimise(
     return { proof: null, ops: ascending(named) };
 
   const excerpts = new Excerpts(history, options.only !== "search");
-  const untilMs = performance.now() + MAX_MS;
-  const isSpent = () => performance.now() > untilMs;
+  const untilMs = cpuTimeMs() + MAX_MS;
+  const isSpent = () => cpuTimeMs() > untilMs;
 
   const proc =
     history.events.find(({ line }) => line === target.line)?.proc ?? operations.proc[culprit]!;

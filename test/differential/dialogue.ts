@@ -36,7 +36,7 @@ type Side = (typeof SIDES)[number];
 const SESSION_TIMEOUT_MS = 600_000;
 
 /** The longest wait for Apache. What is still missing then is reported by the comparison. */
-const MAX_WAIT_MS = 5000;
+const MAX_WAIT_MS = 30_000;
 
 /** Differences to ignore, because they are intended or cannot be avoided. */
 export interface Leniency {

@@ -34,7 +34,6 @@ function probe(): string | null {
   ];
   const { code, exitCode } = execaSync("strace", [...inject, "true"], {
     reject: false,
-    timeout: 10_000,
   });
 
   if (code === "ENOENT") return "strace is not installed";

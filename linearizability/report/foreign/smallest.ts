@@ -4,13 +4,15 @@
  * changed as if they had never happened. A valid order of the whole history would therefore also be
  * one of every part, so a violation in a part proves one in the whole.
  */
+
+import { cpuTimeMs } from "../../../harness/cpu-time.ts";
 import { searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import { isRead } from "../../checker/foreign/events.ts";
 import type { ModelName } from "../../checker/foreign/read-events.ts";
 import { shrink } from "../shrink.ts";
 
-/** The effort for shrinking is limited to this many searches and this time. */
+/** The effort for shrinking is limited to this many searches and this CPU time. */
 const MAX_CHECKS = 2000;
 const MAX_MS = 5000;
 
@@ -22,7 +24,7 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
   const operations = shortestInvalidPrefix(all, model);
   const sources: ValueSources =
     model === "register" ? new RegisterSources(operations) : new AppendSources(operations);
-  const deadline = performance.now() + MAX_MS;
+  const deadline = cpuTimeMs() + MAX_MS;
   const writers = operations.map((_, i) => sources.writersFor(i));
 
   /** When writers are removed, operations that have seen their values are removed too. */
@@ -37,7 +39,7 @@ export function smallestOf(all: readonly ForeignOperation[], model: ModelName): 
   };
 
   let checks = 0;
-  const isSpent = (): boolean => checks >= MAX_CHECKS || performance.now() > deadline;
+  const isSpent = (): boolean => checks >= MAX_CHECKS || cpuTimeMs() > deadline;
   const without = (kept: number[], gone: (i: number) => boolean): number[] => {
     const rest = remaining(kept, gone);
     if (rest.length === kept.length || isSpent()) return kept;
