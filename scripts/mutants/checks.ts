@@ -3,7 +3,7 @@
  * reads the verdict from its output. The mutant counts as killed only if the check names a
  * violation, not if the check merely crashes.
  */
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -59,8 +59,8 @@ async function outputOf(
 
 /**
  * Returns what the check reports; null if the mutant survives.
- * @param check `simulator`, `changed`, `operators`, `faults`, `proof`, `test FILE NAME`, or the
- * name of a search or of a family of the check `models`
+ * @param check `simulator`, `changed`, `operators`, `faults`, `proof`, `test FILE NAME`,
+ * `crowds CASE`, or the name of a search or of a family of the check `models`
  */
 export async function killedBy(check: string, trial: Trial): Promise<string | null> {
   if (check === "simulator") return runSimulator(trial);
@@ -68,6 +68,7 @@ export async function killedBy(check: string, trial: Trial): Promise<string | nu
   if (check === "operators") return runOperators(trial);
   if (check === "faults") return runFaults(trial);
   if (check === "proof") return runProof(trial);
+  if (check.startsWith("crowds ")) return runCrowd(trial, check.slice("crowds ".length));
 
   const [, file, name = ""] = /^test (\S+) ?(.*)/.exec(check) ?? [];
   return file === undefined ? runSearch(trial, check) : runTest(trial, file, name);
@@ -114,6 +115,12 @@ async function runOperators({ directory, options }: Trial): Promise<string | nul
   }
 
   return `${rule}; seed ${seed}`;
+}
+
+/** Returns the first harm that a case of the check `crowds` reports. */
+async function runCrowd({ directory }: Trial, name: string): Promise<string | null> {
+  const text = await outputOf(directory, "build/test/crowds/main.js", [name]);
+  return /^FAIL.*\n +(.*)/m.exec(text)?.[1] ?? null;
 }
 
 /** Returns the start of the message with which a test fails. */
@@ -224,17 +231,31 @@ export function faultRunOf({ faults }: SourceMutant): string[] {
   ];
 }
 
+/** A seed does not repeat the timing of real processes, so a bug need not show in every run. */
+const MAX_FAULT_RUNS = 4;
+
 /** Injects faults into real processes. Returns an expected property that their history violates. */
-async function runFaults({ directory, mutant }: Trial): Promise<string | null> {
+async function runFaults(trial: Trial): Promise<string | null> {
+  for (let run = 1; run <= MAX_FAULT_RUNS; run++) {
+    const property = await runFaultsOnce(trial);
+    if (property !== null) return `${property}; in run ${run}`;
+  }
+  return null;
+}
+
+async function runFaultsOnce({ directory, mutant }: Trial): Promise<string | null> {
   const breaks = mutant.faults?.breaks ?? ["[A-Z]\\d+"];
 
-  // The run's own exit code does not say what the history shows.
-  await outputOf(directory, FAULTS, faultRunOf(mutant)).catch(String);
+  // The checker must not find the run of an earlier mutant.
+  rmSync(join(directory, "runs"), { recursive: true, force: true });
+  await outputOf(directory, FAULTS, faultRunOf(mutant));
 
   // The checker uses parts of the server, so it must not have the mutant.
-  const text = await outputOf(inCheckout("."), "build/linearizability/main.js", [
-    `--under=${directory}/runs`,
-  ]);
+  // Its verdict "unknown" has the exit code 2, and only means that this run has not shown the bug.
+  const checker = inCheckout("build/linearizability/main.js");
+  const { stdout: text } = await execaNode(checker, [`--under=${directory}/runs`], {
+    reject: false,
+  });
   const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];
   if (page === undefined) return null;
 

@@ -32,12 +32,12 @@ const command = commandLine(
 
   Exit code: 0 all were killed, 1 one has survived, 2 wrong usage.`,
 )
-  .argument("[sources...]", `files, or our groups: ${GROUPS.join(", ")}`, ["rules", "searches"])
+  .argument("[sources...]", "files, or our groups", GROUPS)
   .option("--only <texts...>", "only the mutants whose names or checks contain one of these")
   .option(
     "--check <names...>",
     "runs these checks instead of each mutant's own: simulator, operators, faults, proof, " +
-      'changed (npm run simulate -- --changed), "test FILE NAME", or a search of ' +
+      'changed (npm run simulate -- --changed), "test FILE NAME", "crowds CASE", or a search of ' +
       "npm run check -- models",
   )
   .option("--seconds <n>", "CPU time of the simulator for each mutant", atLeast(1), 120)

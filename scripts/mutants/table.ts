@@ -67,7 +67,7 @@ function rowOf(tried: readonly Measurement[]): string[] {
 
 function columnOf(check: string): (typeof COLUMNS)[number] {
   if (check === "simulator") return "simulator";
-  return /^(test |operators$|faults$)/.test(check) ? "other checks" : "searches";
+  return /^(test |crowds |operators$|faults$)/.test(check) ? "other checks" : "searches";
 }
 
 function textOf({ check, cpuSeconds, finding }: Measurement): string {
