@@ -6,6 +6,11 @@ on:
   pull_request:
   schedule:
     - cron: "17 2 * * *"
+  # Starts the night's work by hand.
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The first seed of the random checks. Without one, it is drawn.
 
 permissions:
   contents: read
@@ -18,8 +23,7 @@ jobs:
     container:
       image: node:24-bookworm
     outputs:
-      parts: ${{ steps.plan.outputs.parts }}
-      options: ${{ steps.plan.outputs.options }}
+      jobs: ${{ steps.plan.outputs.jobs }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -27,18 +31,15 @@ jobs:
       - run: npm ci
       - id: plan
         shell: bash
+        env:
+          SEED: ${{ inputs.seed }}
         run: |
-          checks=$(npm run --silent check -- --list --stage deep)
-          if [ "$GITHUB_EVENT_NAME" != schedule ]; then
-            checks=$(grep -v 'only with --nightly' <<< "$checks")
+          night=()
+          if [ "$GITHUB_EVENT_NAME" = schedule ] || [ "$GITHUB_EVENT_NAME" = workflow_dispatch ]; then
+            night=(--nightly --seed "${SEED:-$(shuf -i 1-1000000000 -n 1)}")
           fi
-          names=$(awk '{ printf ", \"%s\"", $1 }' <<< "$checks")
-          echo "parts=[\"test\"$names]" >> "$GITHUB_OUTPUT"
-
-          # At night: all mutants and seeds, a new first seed, and the longest searches.
-          if [ "$GITHUB_EVENT_NAME" = schedule ]; then
-            echo "options=--nightly --seed $(shuf -i 1-1000000000 -n 1)" >> "$GITHUB_OUTPUT"
-          fi
+          jobs=$(npm run --silent check -- --workflow-jobs "${night[@]}")
+          echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
 
   check:
     name: ${{ matrix.part }} (Node ${{ matrix.node }})
@@ -46,20 +47,15 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: ${{ fromJSON(needs.plan.outputs.parts) }}
-        # The oldest supported version, and the LTS lines.
-        node: ["20.19", "22", "24", "26"]
+        include: ${{ fromJSON(needs.plan.outputs.jobs) }}
     runs-on: ubuntu-latest
-    # At night, slowdowns makes 15 comparisons of up to five minutes each.
-    timeout-minutes: ${{ matrix.part == 'slowdowns' && 90 || 45 }}
-    # Some of the night's cases are known to miss their goal (docs/evidence/benchmarks.md). They
-    # must not hide a failure of another check.
-    continue-on-error: ${{ github.event_name == 'schedule' && matrix.part == 'crowds' }}
+    timeout-minutes: ${{ contains(matrix.options, '--nightly') && 180 || 45 }}
     container:
       image: node:${{ matrix.node }}-bookworm
-      # Tests kill processes, and something has to reap their orphans. A kubelet needs
-      # privileges, and its images cannot be unpacked on the container's overlay file system.
-      options: --init ${{ matrix.part == 'kubernetes' && '--privileged --volume /tmp' || '' }}
+      # Tests kill processes, and something has to reap their orphans. strace attaches to running
+      # processes. A kubelet needs privileges, and its images cannot be unpacked on the container's
+      # overlay file system.
+      options: --init --cap-add SYS_PTRACE ${{ matrix.part == 'kubernetes' && '--privileged --volume /tmp' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -69,7 +65,7 @@ jobs:
       # In a container, the checkout belongs to another user. The commit chooses the share.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
-      - run: .ci/run --only ${{ matrix.part }} ${{ needs.plan.outputs.options }}
+      - run: .ci/run --only ${{ matrix.part }} ${{ matrix.options }}
 
   bench:
     if: github.event_name == 'pull_request'

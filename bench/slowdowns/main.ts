@@ -21,7 +21,8 @@ import { SLOWDOWN_NAMES, SLOWDOWNS, type SlowdownName } from "./catalogue.ts";
 const command = commandLine(
   "npm run check -- slowdowns",
   `Plants slowdowns in the servers, and fails unless npm run bench calls each of them slower. One
-  slowdown takes about two minutes, and needs a machine that does nothing else. With --nightly, all
+  slowdown takes about two minutes, and needs a machine that does nothing else. Without arguments,
+  npm run check plants only frequent-blocking. With --unchanged 2, as before a release, all
   slowdowns are planted, and two comparisons are made without one.`,
 )
   .addArgument(new Argument("[names...]", "the slowdowns; default: all").choices(SLOWDOWN_NAMES))

@@ -55,7 +55,7 @@ interface ScriptCheck extends Described {
 export type Check = ProgramCheck | TestCheck | ScriptCheck;
 
 /** Into how many shares the repeated work is divided. */
-export const SHARES = 4;
+export const SHARES = 8;
 
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
@@ -224,11 +224,23 @@ const MODELS: readonly Check[] = [
 /** The checks that run real processes. Most of them need other software too. */
 const SYSTEMS: readonly Check[] = [
   {
+    name: "tiers",
+    shows: "the README's fault run is valid; at night also a loss of power and the tier standard",
+    seconds: 130,
+    program: "test/tiers",
+    args: ({ isNightly }) => (isNightly ? ["smoke", "power-loss", "standard"] : ["smoke"]),
+  },
+  {
     name: "zab",
     shows: "one real server among simulated peers keeps Zab's invariants",
     seconds: 80,
     program: "model-tests/conformance/zab",
-    args: ({ seed = 1 }) => ["--seconds=75", `--seed=${seed}`],
+
+    // The night takes every step once.
+    args: ({ seed = 1, share, isNightly }) => [
+      `--seed=${seed + share.number - 1}`,
+      ...(isNightly ? [] : ["--paths=10"]),
+    ],
   },
   {
     name: "fault-runs",
@@ -282,8 +294,9 @@ const SYSTEMS: readonly Check[] = [
     shows: "the bench finds slowdowns that are planted in the servers",
     seconds: 50,
     program: "bench/slowdowns",
-    args: ({ isNightly }) =>
-      isNightly ? ["--unchanged=2"] : ["frequent-blocking", "--loads", "reads"],
+
+    // The other slowdowns need a quiet machine, so they are a step of docs/releasing.md.
+    args: () => ["frequent-blocking", "--loads", "reads"],
     runsAlone: true,
   },
   {
@@ -348,6 +361,11 @@ const SYSTEMS: readonly Check[] = [
 export const STAGES = { static: STATIC, deep: [...MODELS, ...SYSTEMS] } as const;
 
 export const CHECKS: readonly Check[] = Object.values(STAGES).flat();
+
+/** Whether a run of all checks includes this one. */
+export function isDue({ isOnlyNightly }: Check, { isNightly }: Pick<Extent, "isNightly">): boolean {
+  return isNightly || !isOnlyNightly;
+}
 
 /** The options for a share of `total` runs, whose seeds begin at `firstSeed`. */
 function consecutiveRuns(total: number, firstSeed: number, { number, count }: Share): string[] {

@@ -17,9 +17,18 @@ import {
 } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { closestName } from "../../src/common/suggestion.ts";
-import { CHECKS, type Check, type Extent, SHARES, STAGES, type TestCheck } from "./checks.ts";
+import {
+  CHECKS,
+  type Check,
+  type Extent,
+  isDue,
+  SHARES,
+  STAGES,
+  type TestCheck,
+} from "./checks.ts";
 import { type Invocation, invocationOf, selectionOf } from "./invocation.ts";
 import { runStage } from "./stage.ts";
+import { workflowJobs } from "./workflow.ts";
 
 /** The largest searches need about this much memory. */
 const BYTES_PER_JOB = 1.5e9;
@@ -46,11 +55,16 @@ const command = withExtentOptions(
   .option("--list", "show the checks, how long each takes, and what it shows")
   .addOption(new Option("--stage <name>", "only this stage").choices(["static", "deep"] as const))
   .option("--jobs <n>", "number of cores to use", integer(1), defaultJobs())
-  .option("--results <dir>", "where vitest writes the results of each check as JSON");
+  .option("--results <dir>", "where vitest writes the results of each check as JSON")
+  .option("--workflow-jobs", "only print the jobs of the GitHub workflow, as JSON");
 
 type Options = OptionsOf<typeof command>;
 
 await runTool(command, (name, args, options) => {
+  if (options.workflowJobs) {
+    console.log(JSON.stringify(workflowJobs(extentOf(options))));
+    return 0;
+  }
   if (name === undefined) return options.list ? list(options) : runAll(options);
 
   if (options.list || options.stage !== undefined) {
@@ -76,7 +90,6 @@ function stagesOf({ stage }: Options): (readonly Check[])[] {
   return stage === undefined ? Object.values(STAGES) : [STAGES[stage]];
 }
 
-/** Only the checks go to stdout, because the workflow makes a job of each line. */
 function list(options: Options): number {
   const rows = stagesOf(options)
     .flat()
@@ -100,7 +113,7 @@ async function runAll(options: Options): Promise<number> {
     // running.
     if (checks === STAGES.deep) ensureBuilt("bundle", "pages");
 
-    const due = checks.filter(({ isOnlyNightly }) => extent.isNightly || !isOnlyNightly);
+    const due = checks.filter((check) => isDue(check, extent));
     if (!(await runStage(due, extent, options))) return 1;
   }
 

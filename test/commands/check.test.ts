@@ -2,7 +2,8 @@
 import { execaNode } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { CHECKS } from "../../scripts/check/checks.ts";
+import { CHECKS, STAGES } from "../../scripts/check/checks.ts";
+import type { WorkflowJob } from "../../scripts/check/workflow.ts";
 
 function check(...args: string[]) {
   const options = { reject: false, all: true, env: { NO_COLOR: "1" } } as const;
@@ -64,4 +65,14 @@ test("an option that the check would not get is refused", async () => {
     stderr: expect.stringContaining("Give only one of the two."),
     exitCode: 2,
   });
+});
+
+test("the workflow has a job for each deep check, and only test and package have several", async () => {
+  const { stdout } = await check("--workflow-jobs", "--nightly", "--seed=7");
+  const jobs: WorkflowJob[] = JSON.parse(stdout);
+  const partsOn = (node: string) => jobs.filter((job) => job.node === node).map(({ part }) => part);
+
+  expect(partsOn("20.19")).toEqual(["test", ...STAGES.deep.map(({ name }) => name)]);
+  expect(partsOn("24")).toEqual(["test", "package"]);
+  expect(new Set(jobs.map(({ options }) => options))).toEqual(new Set(["--nightly --seed 7"]));
 });

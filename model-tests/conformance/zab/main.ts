@@ -65,6 +65,11 @@ const command = commandLine(
       "until every step has been taken once, which takes some minutes)",
     atLeast(1),
   )
+  .addOption(
+    new Option("--paths <n>", "plays this many paths, however long they take")
+      .argParser(integer(1))
+      .conflicts("seconds"),
+  )
   .option("--seed <n>", "seed of the paths (default: a random one)", integer(0))
   .option(
     "--shrink-seconds <n>",
@@ -75,7 +80,7 @@ const command = commandLine(
   .addOption(
     new Option("--path <steps>", "plays only this path, and shows its packets")
       .argParser(pathIn)
-      .conflicts(["seconds", "seed"]),
+      .conflicts(["seconds", "paths", "seed"]),
   )
   .option(
     "--out <dir>",
@@ -121,7 +126,7 @@ async function main(options: Options): Promise<number> {
 }
 
 /**
- * Plays paths until every step has been taken, or for the time that the options give. Each new
+ * Plays paths until every step has been taken, or for as long as the options say. Each new
  * finding is shortened, printed and saved.
  */
 async function search(
@@ -147,7 +152,12 @@ async function search(
   );
   const progress = setInterval(() => console.log(totals()), PROGRESS_MS).unref();
 
-  while (seconds === undefined ? tour.left > 0 : spentMs < seconds * 1000) {
+  const isDone = (): boolean => {
+    if (options.paths !== undefined) return paths >= options.paths;
+    return seconds === undefined ? tour.left === 0 : spentMs >= seconds * 1000;
+  };
+
+  while (!isDone()) {
     if (tour.left === 0) {
       tour = new Tour(random);
       tours++;

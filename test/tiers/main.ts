@@ -1,0 +1,64 @@
+/**
+ * `npm run check -- tiers`: runs the project's main job, a fault run and its check, with the very
+ * line that the README prints.
+ */
+import { readFileSync } from "node:fs";
+import { Argument } from "@commander-js/extra-typings";
+import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
+import { commandLine, runTool } from "../../src/cli/command-line.ts";
+
+/** The options that each job adds to `npm run faults`. */
+const JOBS = {
+  smoke: "",
+  "power-loss": " -- --nemesis lost-writes --workload register,set --seconds 80",
+  standard: " -- --tier standard",
+};
+type Job = keyof typeof JOBS;
+
+const command = commandLine(
+  "npm run check -- tiers",
+  `Runs the README's line, npm run faults && npm run check:linearizability, in a shell. The job
+  smoke is that line as it is, and takes two minutes. In power-loss, the servers lose what they have
+  not synced. The job standard runs the tier of that name, for half an hour. The last two need
+  strace. Each run draws a new seed, prints it, and is kept in the folder runs.
+
+  Exit code: 0 all runs are valid, 1 one is not or has skipped a fault, 2 wrong usage.`,
+).addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]));
+
+await runTool(command, async (jobs) => {
+  const readme = readFileSync(inCheckout("README.md"), "utf8");
+  const line = /^npm run faults && [^#\n]*/m.exec(readme)?.[0].trim();
+  if (line === undefined) {
+    console.log('FAIL  README.md has no line that begins with "npm run faults &&".');
+    return 1;
+  }
+
+  let failures = 0;
+  for (const job of jobs.length === 0 ? (["smoke"] as const) : jobs) {
+    const problem = await problemOf(line.replace(" &&", `${JOBS[job]} &&`));
+    console.log(problem === null ? `ok    ${job}` : `FAIL  ${job}: ${problem}`);
+    if (problem !== null) failures++;
+  }
+  return Math.sign(failures);
+});
+
+/** Runs a line of the shell, and shows its output. Returns null if all its runs are valid. */
+async function problemOf(line: string): Promise<string | null> {
+  console.log(`$ ${line}`);
+  const { failed, exitCode, stdout } = await execa("sh", ["-c", line], {
+    cwd: inCheckout("."),
+    stdout: ["pipe", "inherit"],
+    stderr: "inherit",
+    reject: false,
+  });
+  if (failed) return `the exit code is ${exitCode}. The lines "made by" above repeat the runs.`;
+
+  // A run is valid also without a fault that this machine cannot inject.
+  const skipped = / skipped: (.*)/.exec(stdout)?.[1];
+  if (skipped !== undefined) return `a part was skipped: ${skipped}`;
+
+  const made = stdout.match(/ folder: /g)?.length ?? 0;
+  const valid = stdout.match(/^verdict: valid/gm)?.length ?? 0;
+  return made > 0 && valid === made ? null : `${valid} of ${made} runs were called valid.`;
+}
