@@ -2,6 +2,8 @@ import { existsSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
 import { defineConfig, type Plugin } from "vitest/config";
 import { inCheckout } from "./harness/checkout.ts";
+import { stretched } from "./harness/processes/patient-clock.ts";
+import { HANG_MS } from "./harness/processes/until.ts";
 
 /**
  * A test file belongs to the first project that names it, and otherwise to `unit`. `npm test` runs
@@ -128,9 +130,10 @@ export default defineConfig({
     // Servers under test are real processes: two workers keep a two-core machine from starving
     // their heartbeats.
     maxWorkers: 2,
-    testTimeout: 60_000,
-    hookTimeout: 60_000,
-    // The default of one second is too short for a browser or a server on a busy machine.
-    expect: { poll: { timeout: 20_000 } },
+    // These limits only end a test that hangs. No test may fail because its machine is slow.
+    testTimeout: 2 * HANG_MS,
+    hookTimeout: 2 * HANG_MS,
+    // The default of one second is too short for a browser or a server.
+    expect: { poll: { timeout: stretched(20_000) } },
   },
 });

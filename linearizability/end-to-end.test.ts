@@ -139,7 +139,7 @@ beforeAll(async () => {
   backup!.signal("SIGTERM");
   expect(await backup!.ended()).toBe(0);
   expect(backup!.transcript).toContain("Copied.");
-}, 90_000);
+});
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -236,7 +236,7 @@ describe("a run of real processes, its leader killed", () => {
     assertRobustVerdict(linesIn(original), (history) => checkHistory(history, options), {
       numRuns: 4,
     });
-  }, 90_000);
+  });
 
   test("is rejected if a read returned a value that was never written", () => {
     for (const box of [undefined, "black"] as const) {

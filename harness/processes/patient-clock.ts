@@ -40,6 +40,12 @@ export function setPatientTimeout(fire: () => void, delayMs: number): () => void
   return () => clearInterval(timer);
 }
 
+/** For a library that measures real time: the limit, stretched by the present load. */
+export function stretched(limitMs: number): number {
+  const average = loadavg()[0]! / availableParallelism();
+  return Math.ceil(limitMs * Math.max(1, average, runnableThreadsPerCore()));
+}
+
 /** Linux tells the present number, as in "3/417". Other systems have only a minute's average. */
 function runnableThreadsPerCore(): number {
   try {

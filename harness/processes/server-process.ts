@@ -17,7 +17,7 @@ import {
   type ServerKind,
   zoetropeLauncher,
 } from "./launch.ts";
-import { setPatientTimeout } from "./patient-clock.ts";
+import { setPatientTimeout, stretched } from "./patient-clock.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
 import type { Machine } from "./testbed.ts";
 import { until } from "./until.ts";
@@ -228,7 +228,7 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** Asks a four-letter word, such as `srvr`. */
   ask(word: string): Promise<string> {
-    return askFourLetterWord(HOST, this.clientPort, word);
+    return askFourLetterWord(HOST, this.clientPort, word, stretched(2000));
   }
 
   /** `leader`, `follower`, `observer` or `standalone`; null while it does not serve. */

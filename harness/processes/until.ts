@@ -5,6 +5,12 @@
  */
 import { patientClock, setPatientTimeout } from "./patient-clock.ts";
 
+/**
+ * The limit in real time for a program that a test runs. It only ends one that hangs, so it must be
+ * long enough for the busiest machine. A whole test has twice as long.
+ */
+export const HANG_MS = 300_000;
+
 export interface UntilOptions {
   readonly timeoutMs?: number;
 

@@ -69,7 +69,7 @@ test("without logs, the orders of all znodes are merged into one, with zxids or 
       expect(skipped, label).toEqual([]);
     }
   }
-}, 60_000);
+});
 
 test("without zxids, a session that sees one write must see the earlier write to another znode", () => {
   const script =

@@ -48,5 +48,4 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
     });
     fc.assert(property, { numRuns: Number(process.env["EXCERPT_RUNS"] ?? 30) });
   },
-  300_000,
 );

@@ -10,9 +10,7 @@ import { checkTraces } from "./check.ts";
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-trace-"));
 afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-test("traces of three processes, one of which is killed and restarted, are accepted", {
-  timeout: 60_000,
-}, async () => {
+test("traces of three processes, one of which is killed and restarted, are accepted", async () => {
   const files = [1, 2, 3].map((id) => join(directory, `s${id}.trace`));
   await using ensemble = await startEnsemble({
     servers: 3,
@@ -46,9 +44,7 @@ test("traces of three processes, one of which is killed and restarted, are accep
   expect(verdict.lines).toBeGreaterThan(2000);
 });
 
-test("logins between processes are traced without the password, and a false proof is noticed", {
-  timeout: 60_000,
-}, async () => {
+test("logins between processes are traced without the password, and a false proof is noticed", async () => {
   const files = [1, 2].map((id) => join(directory, `login${id}.trace`));
 
   const jaas = join(directory, "jaas.conf");

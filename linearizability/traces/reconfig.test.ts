@@ -3,9 +3,7 @@ import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { checkTraces } from "./check.ts";
 import { TraceRecorder } from "./recorder.ts";
 
-test("the traces of reconfigs are accepted, and a leader that hides its removal is noticed", {
-  timeout: 60_000,
-}, async () => {
+test("the traces of reconfigs are accepted, and a leader that hides its removal is noticed", async () => {
   const recorder = new TraceRecorder();
   const ensemble = new ScenarioEnsemble({
     seed: 1,

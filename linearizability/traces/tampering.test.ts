@@ -25,7 +25,7 @@ beforeAll(async () => {
   await ensemble.run(1000);
 
   recorded = recorder.sources();
-}, 60_000);
+});
 
 interface Traces {
   readonly leader: Tampered;

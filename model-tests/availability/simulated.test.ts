@@ -9,7 +9,7 @@ const SEEDS = testSeeds(Number(process.env["AVAILABILITY_SEEDS"] ?? 2), SEED);
 // The simulator has none of Apache's servers.
 const UNMIXED = SCENARIOS.filter(({ isApache }) => isApache === undefined);
 
-test.for(UNMIXED)("$name", { timeout: 600_000 }, async ({ name }) => {
+test.for(UNMIXED)("$name", async ({ name }) => {
   for (const seed of SEEDS) {
     const repeat =
       `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 ` +

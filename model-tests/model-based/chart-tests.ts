@@ -5,9 +5,6 @@ import type { ChartUnderTest } from "./charts-under-test.ts";
 import { type Covered, cover } from "./cover.ts";
 import type { Setting } from "./setting.ts";
 
-/** A chart takes only seconds of CPU time, but the machine may be busy. */
-const PATIENCE = { timeout: 400_000 };
-
 /** Declares a test for each setting of the chart, and one that no transition was left out. */
 export function testChart({ machine, settings }: ChartUnderTest): void {
   // The last test needs the results of all settings, also if it is the only one that is run.
@@ -18,14 +15,14 @@ export function testChart({ machine, settings }: ChartUnderTest): void {
     return covered;
   };
 
-  test.for(settings)("$name: the object follows its chart", PATIENCE, async (setting) => {
+  test.for(settings)("$name: the object follows its chart", async (setting) => {
     const { mismatches, pairs } = await resultOf(setting);
 
     if (mismatches.length > 0) expect.fail(mismatches[0]);
     expect(pairs.size).toBeGreaterThanOrEqual(setting.minPairs);
   });
 
-  test("every transition is either taken or listed with a reason", PATIENCE, async () => {
+  test("every transition is either taken or listed with a reason", async () => {
     const covered: Covered[] = [];
     for (const setting of settings) covered.push(await resultOf(setting));
 

@@ -183,7 +183,6 @@ async function holdLock({ at, inject, saved }: Fault, seed: number): Promise<str
 
 test.for(Object.entries(FAULTS))(
   "the holder of a lock is told in time if %s",
-  { timeout: 300_000 },
   async ([, fault]) => {
     for (const seed of testSeeds(SEEDS, SEED)) {
       expect({ seed, wrong: await holdLock(fault, seed) }).toEqual({ seed, wrong: [] });
@@ -202,7 +201,7 @@ test.for([
     "its follower and the leader are cut off together",
     () => vi.spyOn(ReadIndex.prototype, "confirm").mockImplementation((_, complete) => complete()),
   ],
-] as const)("two holders are noticed if %s", { timeout: 300_000 }, async ([, fault, plant]) => {
+] as const)("two holders are noticed if %s", async ([, fault, plant]) => {
   const planted = plant();
   onTestFinished(() => planted.mockRestore());
 

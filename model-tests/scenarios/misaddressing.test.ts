@@ -123,9 +123,7 @@ function withoutIdentities(): void {
   onTestFinished(() => void [planted.mockRestore(), admitted.mockRestore()]);
 }
 
-test("wherever addresses lead, each ensemble keeps its own data", {
-  timeout: 600_000,
-}, async () => {
+test("wherever addresses lead, each ensemble keeps its own data", async () => {
   for (const seed of SEEDS) {
     expect(
       await confused(seed),
@@ -134,7 +132,7 @@ test("wherever addresses lead, each ensemble keeps its own data", {
   }
 });
 
-test("that check fails without the ids of the ensembles", { timeout: 600_000 }, async () => {
+test("that check fails without the ids of the ensembles", async () => {
   withoutIdentities();
   let seed = 1;
   while (seed <= 40 && (await confused(seed)) === "000111") seed++;

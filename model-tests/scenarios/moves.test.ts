@@ -124,7 +124,6 @@ test.for(
   ["follower", "observer"].flatMap((from) => keysOf(LATE).map((late) => [late, from] as const)),
 )(
   "%s that has waited at a frozen %s has no effect after its session has moved",
-  { timeout: 300_000 },
   async ([late, from]) => {
     for (const meanwhile of keysOf(MEANWHILE)) {
       for (const seed of testSeeds(SEEDS, SEED)) {

@@ -208,9 +208,7 @@ test("a leader whose change was not committed still needs a quorum of the old co
   await ensemble.until(() => ensemble.leader() === last, 20_000);
 });
 
-test("if the leader dies before a change is committed, the next leader either completes or discards it", {
-  timeout: 60_000,
-}, async () => {
+test("if the leader dies before a change is committed, the next leader either completes or discards it", async () => {
   for (const seed of testSeeds(6, 10)) {
     const ensemble = await startScenario(seed, 4);
     ensemble.server(4).start();

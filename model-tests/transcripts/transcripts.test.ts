@@ -13,7 +13,7 @@ const files = readdirSync(here, { recursive: true, encoding: "utf8" })
   .sort();
 
 describe("transcripts", () => {
-  test.each(files)("%s", { timeout: 30_000 }, async (file) => {
+  test.each(files)("%s", async (file) => {
     const path = join(here, file);
     const blocks = parseTranscript(readFileSync(path, "utf8"));
     const played = formatTranscript(await play(blocks));

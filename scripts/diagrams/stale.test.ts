@@ -18,7 +18,7 @@ const REMEDY = "docs/charts is stale: run `npm run diagrams` and commit what it 
 let drawn: DrawnFiles;
 beforeAll(async () => {
   drawn = await drawnFiles();
-}, 180_000);
+});
 
 test("docs/charts is up to date", () => {
   const committed = [...drawn.files].filter(([name]) => COMMITTED.files.test(name));

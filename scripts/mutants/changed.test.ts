@@ -5,7 +5,6 @@ import { CheckoutCopy } from "./checkout-copy.ts";
 import { SIMULATE } from "./checks.ts";
 
 const copy = new CheckoutCopy({ withGit: true });
-const PATIENCE = { timeout: 200_000 };
 
 /** Each run begins with the start of a server, which calls this function. */
 const FILE = "src/server/server.ts";
@@ -20,7 +19,7 @@ function simulateWith(after: string, ...args: string[]) {
   );
 }
 
-test("a refactoring shows no difference", PATIENCE, async () => {
+test("a refactoring shows no difference", async () => {
   const renamed = 'const periodMs = tickTimeMs * 0.5;\ntimers.repeat("half", periodMs, () => {';
   const { exitCode, stdout } = await simulateWith(renamed, "--refactoring");
 
@@ -28,7 +27,7 @@ test("a refactoring shows no difference", PATIENCE, async () => {
   expect(exitCode).toBe(0);
 });
 
-test("a change that the oracle accepts is no refactoring, and is shown", PATIENCE, async () => {
+test("a change that the oracle accepts is no refactoring, and is shown", async () => {
   const earlier = TICK.replace("/ 2", "/ 2 - 1");
   const { exitCode, stdout } = await simulateWith(earlier, "--refactoring");
 
@@ -38,7 +37,7 @@ test("a change that the oracle accepts is no refactoring, and is shown", PATIENC
   expect(exitCode).toBe(1);
 });
 
-test("a change to which the oracle objects is a difference", PATIENCE, async () => {
+test("a change to which the oracle objects is a difference", async () => {
   const { exitCode, stdout } = await simulateWith(`${TICK} assert(false, "A bug.");`, "--changed");
 
   expect(stdout).toContain("The oracle OBJECTS");

@@ -7,6 +7,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { scheduleOf } from "../../model-tests/simulator/generate.ts";
 import { Schedule } from "../../model-tests/simulator/schedule.ts";
 import { simulate } from "../../model-tests/simulator/simulate.ts";
@@ -130,7 +131,10 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
     "--experimental.fsModuleCache",
     `--experimental.fsModuleCachePath=${join(directory, "build", "vitest-cache")}`,
   ];
-  const args = ["run", "--bail=1", ...cache, file, "-t", name];
+
+  // Some mutants make a test hang, which need not cost its usual ten minutes.
+  const limit = `--testTimeout=${stretched(60_000)}`;
+  const args = ["run", "--bail=1", limit, ...cache, file, "-t", name];
 
   // A mutant may need any of the seeds, so the test takes all of them.
   const env = { AVAILABILITY_SEEDS: "6", TEST_SHARE: "1/1" };

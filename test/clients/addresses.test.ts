@@ -54,6 +54,6 @@ onLinux("clients spread over the addresses of a name", async (t) => {
   expect(await served(t, ["serves", "serves", "serves"])).toEqual(new Set(ADDRESSES));
 });
 
-onLinux("their first calls find the address that serves", { timeout: 30_000 }, async (t) => {
+onLinux("their first calls find the address that serves", async (t) => {
   expect(await served(t, ["frozen", "dead", "serves"])).toEqual(new Set([ADDRESSES[2]]));
 });

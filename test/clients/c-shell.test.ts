@@ -68,40 +68,35 @@ describe.skipIf(cShell === null)(`the C client's shell${unless(cShell !== null, 
     return join(directory, "client-id");
   };
 
-  test.each(KINDS)(
-    "uses a session with one server of %s, also after its restart",
-    { timeout: 60_000 },
-    async (kind) => {
-      await using ensemble = await startEnsemble({ servers: 1, kind });
-      const file = clientIdFile();
-      await using zk = shell(ensemble.addresses, file);
-      await basics(zk);
-      await children(zk);
-      await watches(zk);
-      zk.tell("wexists /c");
-      await zk.say("sync /c", /rc = 0/);
-      await ensemble.servers[0]!.kill();
-      await zk.waitFor(/SESSION_EVENT state = CONNECTING_STATE/);
-      ensemble.servers[0]!.start();
-      await zk.waitFor(CONNECTED);
-      await zk.say("get /c/eph", /\/c\/eph: rc = 0\n/);
-      await zk.say("set /c again", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
+  test.each(KINDS)("uses a session with one server of %s, also after its restart", async (kind) => {
+    await using ensemble = await startEnsemble({ servers: 1, kind });
+    const file = clientIdFile();
+    await using zk = shell(ensemble.addresses, file);
+    await basics(zk);
+    await children(zk);
+    await watches(zk);
+    zk.tell("wexists /c");
+    await zk.say("sync /c", /rc = 0/);
+    await ensemble.servers[0]!.kill();
+    await zk.waitFor(/SESSION_EVENT state = CONNECTING_STATE/);
+    ensemble.servers[0]!.start();
+    await zk.waitFor(CONNECTED);
+    await zk.say("get /c/eph", /\/c\/eph: rc = 0\n/);
+    await zk.say("set /c again", /CHANGED_EVENT state = CONNECTED_STATE for path \/c\n/);
 
-      // Otherwise this shell would reconnect and take its session back.
-      zk.signal("SIGSTOP");
-      // Another process continues the session with its id and password, and owns its ephemeral
-      // nodes.
-      await using heir = shell(ensemble.addresses, file);
-      await heir.waitFor(CONNECTED);
-      await heir.say("get /c/eph", /\/c\/eph: rc = 0\n/);
-      heir.tell("quit");
-      expect(await heir.ended()).toBe(0);
-    },
-  );
+    // Otherwise this shell would reconnect and take its session back.
+    zk.signal("SIGSTOP");
+    // Another process continues the session with its id and password, and owns its ephemeral
+    // nodes.
+    await using heir = shell(ensemble.addresses, file);
+    await heir.waitFor(CONNECTED);
+    await heir.say("get /c/eph", /\/c\/eph: rc = 0\n/);
+    heir.tell("quit");
+    expect(await heir.ended()).toBe(0);
+  });
 
   test.each(KINDS)(
     "keeps its session when the leader of three servers of %s is killed",
-    { timeout: 90_000 },
     async (kind) => {
       await using ensemble = await startEnsemble({ servers: 3, kind });
       const leader = await ensemble.leader();

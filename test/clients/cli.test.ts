@@ -142,7 +142,7 @@ for (const { kind, installed, what } of KINDS) {
 
       beforeAll(async () => {
         ensemble = await startEnsemble({ servers: 1, kind });
-      }, 60_000);
+      });
       afterAll(() => ensemble[Symbol.asyncDispose]());
 
       test("one command prints its result and ends with 0", async () => {
@@ -227,7 +227,6 @@ for (const { kind, installed, what } of KINDS) {
 
       test.skipIf(apacheClassPath === null)(
         `prints the same as Apache's shell${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
-        { timeout: 180_000 },
         async () => {
           let theirs: Omit<Outcome, "code"> = { output: "", errors: "" };
           const script = `${SCRIPT.join("\n")}\n`;

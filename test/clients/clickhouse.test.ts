@@ -124,108 +124,102 @@ async function runStatements(settings: readonly string[]) {
 
 const isInstalled = clickHouseHome !== null;
 
-describe.skipIf(!isInstalled)(
-  `ClickHouse${unless(isInstalled, "chdb-core")}`,
-  { timeout: 120_000 },
-  () => {
-    test("gets the same results with the extensions, from as few requests as the page says", async () => {
-      const plain = await runStatements([]);
-      const extended = await runStatements([EXTENSIONS]);
+describe.skipIf(!isInstalled)(`ClickHouse${unless(isInstalled, "chdb-core")}`, () => {
+  test("gets the same results with the extensions, from as few requests as the page says", async () => {
+    const plain = await runStatements([]);
+    const extended = await runStatements([EXTENSIONS]);
 
-      expect(extended.results).toEqual(plain.results);
-      expect(extended.nodesLeft).toBe(plain.nodesLeft);
-      expect(extended.results.filter((result) => result !== "")).toEqual([
-        "1000\t499500",
-        "1\n2",
-        expect.stringContaining("Node exists"),
-        "v\t490\nw\t10",
-        expect.stringContaining("already exists"),
-        "c",
-        "1",
-      ]);
+    expect(extended.results).toEqual(plain.results);
+    expect(extended.nodesLeft).toBe(plain.nodesLeft);
+    expect(extended.results.filter((result) => result !== "")).toEqual([
+      "1000\t499500",
+      "1\n2",
+      expect.stringContaining("Node exists"),
+      "v\t490\nw\t10",
+      expect.stringContaining("already exists"),
+      "c",
+      "1",
+    ]);
 
-      // ClickHouse's background threads can add a few requests at any time.
-      const page = readFileSync(join(GUIDE, PAGE), "utf8").split("\n");
-      for (const [index, [, name]] of STATEMENTS.entries()) {
-        if (name === undefined) continue;
+    // ClickHouse's background threads can add a few requests at any time.
+    const page = readFileSync(join(GUIDE, PAGE), "utf8").split("\n");
+    for (const [index, [, name]] of STATEMENTS.entries()) {
+      if (name === undefined) continue;
 
-        const cells = page.find((line) => line.startsWith(`| ${name} `))!.split("|");
-        const [without, withThem] = cells.slice(2, 4).map((cell) => Number(cell.replace(",", "")));
-        const measured = `${name}: ${plain.requests[index]} and ${extended.requests[index]}`;
-        expect.soft(Math.abs(plain.requests[index]! - without!), measured).toBeLessThanOrEqual(10);
-        expect
-          .soft(Math.abs(extended.requests[index]! - withThem!), measured)
-          .toBeLessThanOrEqual(10);
-      }
-    });
+      const cells = page.find((line) => line.startsWith(`| ${name} `))!.split("|");
+      const [without, withThem] = cells.slice(2, 4).map((cell) => Number(cell.replace(",", "")));
+      const measured = `${name}: ${plain.requests[index]} and ${extended.requests[index]}`;
+      expect.soft(Math.abs(plain.requests[index]! - without!), measured).toBeLessThanOrEqual(10);
+      expect
+        .soft(Math.abs(extended.requests[index]! - withThem!), measured)
+        .toBeLessThanOrEqual(10);
+    }
+  });
 
-    test("keeps its session while the leader is killed, beside a client with Apache's multiRead", async () => {
-      await using ensemble = await startEnsemble({ servers: 3, settings: [EXTENSIONS] });
-      const leader = await ensemble.leader();
-      const followers = ensemble.servers.filter((server) => server !== leader);
-      await using clickHouse = new ClickHouse(followers);
-      await clickHouse.execute("CREATE DATABASE d", `CREATE TABLE d.m ${MAP}('/m') PRIMARY KEY k`);
-      const sessions = await sessionsAt(followers);
+  test("keeps its session while the leader is killed, beside a client with Apache's multiRead", async () => {
+    await using ensemble = await startEnsemble({ servers: 3, settings: [EXTENSIONS] });
+    const leader = await ensemble.leader();
+    const followers = ensemble.servers.filter((server) => server !== leader);
+    await using clickHouse = new ClickHouse(followers);
+    await clickHouse.execute("CREATE DATABASE d", `CREATE TABLE d.m ${MAP}('/m') PRIMARY KEY k`);
+    const sessions = await sessionsAt(followers);
 
-      await using zk = connect(followers.map(({ address }) => address).join());
-      let killed: Promise<void> | undefined;
-      for (let round = 0; round < 8; round++) {
-        // The leader dies while the statements of this round are under way.
-        if (round === 4)
-          killed = new Promise((wake) => setTimeout(wake, 15)).then(() => leader.kill());
+    await using zk = connect(followers.map(({ address }) => address).join());
+    let killed: Promise<void> | undefined;
+    for (let round = 0; round < 8; round++) {
+      // The leader dies while the statements of this round are under way.
+      if (round === 4)
+        killed = new Promise((wake) => setTimeout(wake, 15)).then(() => leader.kill());
 
-        await clickHouse.execute(
-          `INSERT INTO d.m SELECT number + ${100 * round}, 'v' FROM numbers(100)`,
-          `CREATE NAMED COLLECTION c${round} AS a = 1`,
-          `CREATE TABLE d.r ${REPLICATED}('/tables/${round}/r', 'one') ORDER BY k`,
-          "DROP TABLE d.r SYNC",
-          `DROP NAMED COLLECTION c${round}`,
-        );
-        const rows = await clickHouse.query("SELECT count() FROM d.m WHERE k IN (0, 99, 99999)");
-        expect(rows).toBe("2");
-
-        const [missing] = await zk.multiRead([{ type: "getData", path: "/missing" }]);
-        expect(missing).toMatchObject({ error: { name: "NoNode" } });
-      }
-      await killed;
-
-      expect(await clickHouse.query("SELECT count() FROM d.m")).toBe("800");
-      await zk.sync("/");
-      expect(await zk.exists("/tables/4/r")).toBeNull();
-      expect(await sessionsAt(followers)).toEqual(expect.arrayContaining(sessions));
-      expect(sessions).not.toEqual([]);
-    });
-
-    test("reads and backs up more keys than fit into jute.maxbuffer, but cannot write them at once", async () => {
-      await using ensemble = await startEnsemble({ servers: 1, settings: [EXTENSIONS] });
-      await using clickHouse = new ClickHouse(ensemble.servers);
-      await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 1000), insertLongKeys(1000, 1000));
-
-      expect(await clickHouse.query("SELECT count() FROM d.m SETTINGS max_threads = 1")).toBe(
-        "2000",
+      await clickHouse.execute(
+        `INSERT INTO d.m SELECT number + ${100 * round}, 'v' FROM numbers(100)`,
+        `CREATE NAMED COLLECTION c${round} AS a = 1`,
+        `CREATE TABLE d.r ${REPLICATED}('/tables/${round}/r', 'one') ORDER BY k`,
+        "DROP TABLE d.r SYNC",
+        `DROP NAMED COLLECTION c${round}`,
       );
-      expect(await clickHouse.query("BACKUP TABLE d.m TO File('m')")).toContain("BACKUP_CREATED");
+      const rows = await clickHouse.query("SELECT count() FROM d.m WHERE k IN (0, 99, 99999)");
+      expect(rows).toBe("2");
 
-      expect(await clickHouse.query(insertLongKeys(2000, 2000))).toContain("Bad arguments");
-      expect(ensemble.server(1).log).toContain(blocksOf(PAGE, "text")[0]!.trim());
-    });
+      const [missing] = await zk.multiRead([{ type: "getData", path: "/missing" }]);
+      expect(missing).toMatchObject({ error: { name: "NoNode" } });
+    }
+    await killed;
 
-    test("can write them at once with the page's setting", async () => {
-      const settings = [EXTENSIONS, LARGE_REQUESTS];
-      await using ensemble = await startEnsemble({ servers: 1, settings });
-      await using clickHouse = new ClickHouse(ensemble.servers);
+    expect(await clickHouse.query("SELECT count() FROM d.m")).toBe("800");
+    await zk.sync("/");
+    expect(await zk.exists("/tables/4/r")).toBeNull();
+    expect(await sessionsAt(followers)).toEqual(expect.arrayContaining(sessions));
+    expect(sessions).not.toEqual([]);
+  });
 
-      await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 2000));
-    });
+  test("reads and backs up more keys than fit into jute.maxbuffer, but cannot write them at once", async () => {
+    await using ensemble = await startEnsemble({ servers: 1, settings: [EXTENSIONS] });
+    await using clickHouse = new ClickHouse(ensemble.servers);
+    await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 1000), insertLongKeys(1000, 1000));
 
-    test("is refused with use_xid_64, and the log says what to switch off", async () => {
-      await using ensemble = await startEnsemble({ servers: 1, settings: [EXTENSIONS] });
-      await using clickHouse = new ClickHouse(ensemble.servers, "<use_xid_64>true</use_xid_64>");
+    expect(await clickHouse.query("SELECT count() FROM d.m SETTINGS max_threads = 1")).toBe("2000");
+    expect(await clickHouse.query("BACKUP TABLE d.m TO File('m')")).toContain("BACKUP_CREATED");
 
-      // The engine may end at its start, when it cannot load its named collections.
-      const answer = await clickHouse.query("CREATE NAMED COLLECTION c AS a = 1").catch(String);
-      expect(answer).toContain("All connection tries failed");
-      expect(ensemble.server(1).log).toContain("Set <use_xid_64> to false");
-    });
-  },
-);
+    expect(await clickHouse.query(insertLongKeys(2000, 2000))).toContain("Bad arguments");
+    expect(ensemble.server(1).log).toContain(blocksOf(PAGE, "text")[0]!.trim());
+  });
+
+  test("can write them at once with the page's setting", async () => {
+    const settings = [EXTENSIONS, LARGE_REQUESTS];
+    await using ensemble = await startEnsemble({ servers: 1, settings });
+    await using clickHouse = new ClickHouse(ensemble.servers);
+
+    await clickHouse.execute(...LONG_KEYS, insertLongKeys(0, 2000));
+  });
+
+  test("is refused with use_xid_64, and the log says what to switch off", async () => {
+    await using ensemble = await startEnsemble({ servers: 1, settings: [EXTENSIONS] });
+    await using clickHouse = new ClickHouse(ensemble.servers, "<use_xid_64>true</use_xid_64>");
+
+    // The engine may end at its start, when it cannot load its named collections.
+    const answer = await clickHouse.query("CREATE NAMED COLLECTION c AS a = 1").catch(String);
+    expect(answer).toContain("All connection tries failed");
+    expect(ensemble.server(1).log).toContain("Set <use_xid_64> to false");
+  });
+});

@@ -131,7 +131,7 @@ for (const { name, command, casts, queues } of LIBRARIES) {
         timeoutMs: 60_000,
       });
       await rivals.waitFor(/^ready$/m);
-    }, 120_000);
+    });
     afterAll(async () => {
       await rivals[Symbol.asyncDispose]();
       await ensemble[Symbol.asyncDispose]();

@@ -138,20 +138,20 @@ function start(kind: ServerKind, servers: number): Promise<Ensemble> {
 describe.skipIf(!installed)(
   `four-letter words${unless(installed, "Apache ZooKeeper with kazoo")}`,
   () => {
-    test("of a standalone server", { timeout: 60_000 }, async () => {
+    test("of a standalone server", async () => {
       await using zoetrope = await start("zoetrope", 1);
       await using apache = await start("apache", 1);
       await compare(zoetrope.servers[0]!, apache.servers[0]!);
     });
 
-    test("of a leader and a follower", { timeout: 90_000 }, async () => {
+    test("of a leader and a follower", async () => {
       await using zoetrope = await start("zoetrope", 3);
       await using apache = await start("apache", 3);
       await compare(await zoetrope.leader(), await apache.leader());
       await compare((await zoetrope.followers())[0]!, (await apache.followers())[0]!);
     });
 
-    test("of a server without a quorum", { timeout: 60_000 }, async () => {
+    test("of a server without a quorum", async () => {
       await using zoetrope = await start("zoetrope", 3);
       const [first, ...others] = zoetrope.servers;
       for (const server of others) await server.kill();

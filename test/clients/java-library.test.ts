@@ -42,23 +42,15 @@ async function serverOf(ensemble: Ensemble, sessionId: string): Promise<ServerPr
 describe.skipIf(!javaCompiler)(
   `Apache's Java client${unless(javaCompiler, "a JDK with Apache ZooKeeper")}`,
   () => {
-    test.each(KINDS)(
-      "multi, pipelines and a restart with one server of %s",
-      { timeout: 90_000 },
-      async (kind) => {
-        await using ensemble = await startEnsemble({ servers: 1, kind });
-        await session(ensemble);
-      },
-    );
+    test.each(KINDS)("multi, pipelines and a restart with one server of %s", async (kind) => {
+      await using ensemble = await startEnsemble({ servers: 1, kind });
+      await session(ensemble);
+    });
 
-    test.each(KINDS)(
-      "reconnects when its server of three of %s is killed",
-      { timeout: 90_000 },
-      async (kind) => {
-        const settings = [KEEPER_EXTENSIONS];
-        await using ensemble = await startEnsemble({ servers: 3, kind, settings });
-        await session(ensemble);
-      },
-    );
+    test.each(KINDS)("reconnects when its server of three of %s is killed", async (kind) => {
+      const settings = [KEEPER_EXTENSIONS];
+      await using ensemble = await startEnsemble({ servers: 3, kind, settings });
+      await session(ensemble);
+    });
   },
 );

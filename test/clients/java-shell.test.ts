@@ -122,7 +122,6 @@ describe.skipIf(apacheClassPath === null)(
   () => {
     test.each(KINDS)(
       "uses a session with one server of %s, also after its restart",
-      { timeout: 60_000 },
       async (kind) => {
         await using ensemble = await startEnsemble({ servers: 1, kind });
         await using zk = shell(ensemble.addresses);
@@ -141,7 +140,6 @@ describe.skipIf(apacheClassPath === null)(
 
     test.each(KINDS)(
       "keeps its session when the leader of three servers of %s is killed",
-      { timeout: 90_000 },
       async (kind) => {
         await using ensemble = await startEnsemble({ servers: 3, kind });
         await using zk = shell(ensemble.addresses);

@@ -53,18 +53,13 @@ async function readOnly(ensemble: Ensemble): Promise<void> {
 }
 
 describe.skipIf(kazooPython === null)(`kazoo${unless(kazooPython !== null, "kazoo")}`, () => {
-  test.each(KINDS)(
-    "uses a session with one server of %s, also after its restart",
-    { timeout: 60_000 },
-    async (kind) => {
-      await using ensemble = await startEnsemble({ servers: 1, kind });
-      await session(ensemble);
-    },
-  );
+  test.each(KINDS)("uses a session with one server of %s, also after its restart", async (kind) => {
+    await using ensemble = await startEnsemble({ servers: 1, kind });
+    await session(ensemble);
+  });
 
   test.each(KINDS)(
     "reconnects when its server of three of %s is killed, and reads from the last one without a quorum",
-    { timeout: 90_000 },
     async (kind) => {
       const settings = ["readonlymode.enabled=true", KEEPER_EXTENSIONS];
       // Without these settings, Apache's answer to a new client is invalid.

@@ -38,7 +38,7 @@ for (const { kind, installed, what } of KINDS) {
       ensemble = await startEnsemble({ servers: 1, kind });
       zk = connect(ensemble.addresses, { sessionTimeoutMs: 6000 });
       await zk.connected();
-    }, 60_000);
+    });
     afterAll(async () => {
       await zk.close();
       await ensemble[Symbol.asyncDispose]();
@@ -234,7 +234,7 @@ for (const { kind, installed, what } of KINDS) {
       await first.close();
     });
 
-    test("session and watches survive a restart of the server", { timeout: 60_000 }, async () => {
+    test("session and watches survive a restart of the server", async () => {
       const seen: WatchedEvent[] = [];
       const [server] = ensemble.servers;
       await zk.create("/kept", "before", { ephemeral: true });
@@ -316,9 +316,7 @@ for (const { kind, installed, what } of KINDS) {
   });
 
   describe.skipIf(!installed)(`three servers of ${kind}${unless(installed, what)}`, () => {
-    test("the client reconnects when its server is killed, and keeps session, ephemeral nodes and watches", {
-      timeout: 90_000,
-    }, async () => {
+    test("the client reconnects when its server is killed, and keeps session, ephemeral nodes and watches", async () => {
       await using ensemble = await startEnsemble({ servers: 3, kind });
       const zk = connect(ensemble.addresses, { sessionTimeoutMs: 8000 });
       const seen: WatchedEvent[] = [];

@@ -5,6 +5,7 @@ import { request } from "node:http";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { SUPER_HEADERS, SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { connect } from "../../src/client/index.ts";
@@ -55,9 +56,7 @@ async function expectRefused(
   }
 }
 
-test("the ACL of the root gives nobody the whole tree, and no other site may ask", {
-  timeout: 60_000,
-}, async () => {
+test("the ACL of the root gives nobody the whole tree, and no other site may ask", async () => {
   const [port] = (await freePorts(1)) as [number];
   await using ensemble = await startEnsemble({ servers: 1, settings: settingsFor(port) });
 
@@ -80,9 +79,7 @@ test("the ACL of the root gives nobody the whole tree, and no other site may ask
   );
 });
 
-test("a login that the client port would not accept is not accepted here", {
-  timeout: 60_000,
-}, async () => {
+test("a login that the client port would not accept is not accepted here", async () => {
   const [port] = (await freePorts(1)) as [number];
   const settings = [...settingsFor(port), "enforce.auth.enabled=true", "enforce.auth.schemes=sasl"];
   await using _ = await startEnsemble({ servers: 1, settings });
@@ -90,9 +87,7 @@ test("a login that the client port would not accept is not accepted here", {
   await expectRefused(port, SUPER_HEADERS, 401);
 });
 
-test("probes, commands, metrics, and a snapshot that is restored", {
-  timeout: 60_000,
-}, async () => {
+test("probes, commands, metrics, and a snapshot that is restored", async () => {
   const [port] = await freePorts(1);
   const settings = settingsFor(port!);
   await using ensemble = await startEnsemble({ servers: 1, settings });
@@ -156,9 +151,7 @@ test("probes, commands, metrics, and a snapshot that is restored", {
   await zk.close();
 });
 
-test("the super user sheds a share of the connections, and their sessions stay", {
-  timeout: 60_000,
-}, async () => {
+test("the super user sheds a share of the connections, and their sessions stay", async () => {
   const [port] = (await freePorts(1)) as [number];
   await using ensemble = await startEnsemble({ servers: 1, settings: settingsFor(port) });
   const shed = async (body: string) => {
@@ -200,18 +193,16 @@ test("the super user sheds a share of the connections, and their sessions stay",
     command: "shed_connections",
     error: null,
   });
-  await expect.poll(() => disconnections, { timeout: 30_000 }).toBe(2);
+  await expect.poll(() => disconnections, { timeout: stretched(30_000) }).toBe(2);
 
   for (const zk of clients) {
-    await expect.poll(() => zk.getEphemerals("/"), { timeout: 30_000 }).toHaveLength(1);
+    await expect.poll(() => zk.getEphemerals("/"), { timeout: stretched(30_000) }).toHaveLength(1);
   }
   await Promise.all(clients.map((zk) => zk.close()));
   expect(ensemble.logs).toContain("operation=shed_connections\tresult=success");
 });
 
-test("requests and TTL nodes are counted under the names of ZooKeeper 3.10", {
-  timeout: 60_000,
-}, async () => {
+test("requests and TTL nodes are counted under the names of ZooKeeper 3.10", async () => {
   const [port] = (await freePorts(1)) as [number];
   const settings = [...settingsFor(port), "extendedTypesEnabled=true"];
   await using ensemble = await startEnsemble({ servers: 1, settings });

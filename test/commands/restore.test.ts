@@ -12,7 +12,7 @@ import { connect } from "../../src/client/index.ts";
 const PATIENT = { retry: true, timeoutMs: 20_000 };
 const SETTINGS = ["maxSessionTimeout=40000"];
 
-describe("an earlier state", { timeout: 60_000 }, () => {
+describe("an earlier state", () => {
   test.each(["restore", "cut"])(
     "by %s ends all sessions and removes their nodes",
     async (command) => {

@@ -24,9 +24,7 @@ function configured(...lines: readonly string[]): { file: string; directory: str
 
 const line = (level: string, sentence: string) => new RegExp(`^\\S+Z ${level} +${sentence}$`, "m");
 
-test("SIGTERM ends the server cleanly, and it can be restarted with the same data", {
-  timeout: 60_000,
-}, async () => {
+test("SIGTERM ends the server cleanly, and it can be restarted with the same data", async () => {
   await using ensemble = await startEnsemble({ servers: 1 });
   const server = ensemble.servers[0]!;
   expect(await server.stop()).toBe(0);
@@ -111,9 +109,7 @@ test("unknown keys cause a warning that names them", async () => {
   );
 });
 
-test("a configuration in dynamicConfigFile makes one ensemble of three servers", {
-  timeout: 60_000,
-}, async () => {
+test("a configuration in dynamicConfigFile makes one ensemble of three servers", async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     dynamicConfigFile: true,
@@ -134,9 +130,7 @@ test("a configuration in dynamicConfigFile makes one ensemble of three servers",
   );
 });
 
-test("a copied configuration with another port does not start a second server in the same directory", {
-  timeout: 60_000,
-}, async () => {
+test("a copied configuration with another port does not start a second server in the same directory", async () => {
   const [port] = await freePorts(1);
   await using ensemble = await startEnsemble({ servers: 1 });
   const { directory, pid } = ensemble.servers[0]!;
@@ -158,7 +152,7 @@ test("a copied configuration with another port does not start a second server in
   await again.kill();
 });
 
-test("a busy client port is one line and exit code 1", { timeout: 60_000 }, async () => {
+test("a busy client port is one line and exit code 1", async () => {
   const [port] = await freePorts(1);
   const other = createServer().listen(port, "127.0.0.1");
   onTestFinished(() => void other.close());
@@ -169,9 +163,7 @@ test("a busy client port is one line and exit code 1", { timeout: 60_000 }, asyn
   expect(output).not.toContain("    at ");
 });
 
-test("damaged files that prevent a start are named with their paths", {
-  timeout: 60_000,
-}, async () => {
+test("damaged files that prevent a start are named with their paths", async () => {
   const [port] = await freePorts(1);
   const { file, directory } = configured(`clientPort=${port}`, "clientPortAddress=127.0.0.1");
   mkdirSync(join(directory, "version-2"));

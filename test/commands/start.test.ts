@@ -30,9 +30,7 @@ async function clientPort(): Promise<string> {
 
 const READY = /Zoetrope is running: 3 servers; data in .*\n(?: {2}server \d.*\n){3}/;
 
-test("three servers run until Ctrl-C and keep their data", {
-  timeout: 90_000,
-}, async () => {
+test("three servers run until Ctrl-C and keep their data", async () => {
   const data = temporaryDirectory();
   const port = await clientPort();
 
@@ -55,9 +53,7 @@ test("three servers run until Ctrl-C and keep their data", {
   }
 });
 
-test("the printed command chooses the leader, with a private password", {
-  timeout: 60_000,
-}, async () => {
+test("the printed command chooses the leader, with a private password", async () => {
   const data = join(temporaryDirectory(), "Ann's data");
   await using start = zoetropeConversation(
     "start",
@@ -76,9 +72,7 @@ test("the printed command chooses the leader, with a private password", {
   expect(statSync(join(data, "super-password")).mode & 0o077).toBe(0);
 });
 
-test("an observer runs beside the voters, and the printed command shows its state", {
-  timeout: 90_000,
-}, async () => {
+test("an observer runs beside the voters, and the printed command shows its state", async () => {
   await using start = zoetropeConversation(
     "start",
     "--servers=1",
@@ -104,9 +98,7 @@ test("an observer runs beside the voters, and the printed command shows its stat
   });
 });
 
-test("a killed server is reported and restarted, and the others continue", {
-  timeout: 60_000,
-}, async () => {
+test("a killed server is reported and restarted, and the others continue", async () => {
   const data = temporaryDirectory();
   await using start = zoetropeConversation(
     "start",
@@ -136,9 +128,7 @@ test("a killed server is reported and restarted, and the others continue", {
   expect(await start.ended()).toBe(0);
 });
 
-test("a server that is stopped by itself does not blame the command", {
-  timeout: 60_000,
-}, async () => {
+test("a server that is stopped by itself does not blame the command", async () => {
   const data = temporaryDirectory();
   await using start = zoetropeConversation(
     "start",
@@ -156,7 +146,7 @@ test("a server that is stopped by itself does not blame the command", {
   expect(log).not.toContain("which started this server, has ended");
 });
 
-test("the servers end with the command, even after kill -9", { timeout: 60_000 }, async () => {
+test("the servers end with the command, even after kill -9", async () => {
   const port = await clientPort();
   await using start = zoetropeConversation(
     "start",
@@ -189,9 +179,7 @@ test("a port in use is reported in one sentence", async () => {
   });
 });
 
-test("a data directory that another ensemble uses is refused with one sentence; one that a killed ensemble left is accepted", {
-  timeout: 60_000,
-}, async () => {
+test("a data directory that another ensemble uses is refused with one sentence; one that a killed ensemble left is accepted", async () => {
   const data = temporaryDirectory();
   const options = async () => [
     "start",
@@ -254,9 +242,7 @@ test("wrong options are reported in one sentence", async () => {
   });
 });
 
-test("each server's configuration is stored in its data directory", {
-  timeout: 60_000,
-}, async () => {
+test("each server's configuration is stored in its data directory", async () => {
   const data = temporaryDirectory();
   const port = await clientPort();
   await using start = zoetropeConversation(

@@ -11,6 +11,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import { connect } from "../../src/client/index.ts";
 
 test("zkCleanup.sh keeps the newest snapshots of a running server, and all of its data", async () => {
@@ -43,9 +44,7 @@ test("zkCleanup.sh keeps the newest snapshots of a running server, and all of it
   expect(await zk.with({ retry: true }).getChildren("/kept")).toHaveLength(created);
 });
 
-test("a stale pid file does not prevent a start, and stop does not kill the process that now has that pid", {
-  timeout: 60_000,
-}, async () => {
+test("a stale pid file does not prevent a start, and stop does not kill the process that now has that pid", async () => {
   const root = mkdtempSync(join(tmpdir(), "zoetrope-zk-server-"));
   const data = join(root, "data");
   const pidFile = join(data, "zookeeper_server.pid");
@@ -129,7 +128,7 @@ test("the server gets the flags for a JVM, also from a java.env that does not ex
   const args = ["--config", join(root, "conf"), "start-foreground", join(root, "zoo.cfg")];
   const { stdout } = await execa(inCheckout("bin/zkServer.sh"), args, {
     reject: false,
-    timeout: 30_000,
+    timeout: HANG_MS,
   });
 
   expect(stdout).toContain("have no effect: -Xmx1g");

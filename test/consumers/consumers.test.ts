@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import { blocksOf } from "../guide/blocks.ts";
 import { describeGuideExamples } from "./guide-examples.ts";
 import { buildPackages } from "./reader.ts";
@@ -35,7 +36,7 @@ async function succeeds(command: string, ...args: string[]): Promise<string> {
     preferLocal: true,
     reject: false,
     all: true,
-    timeout: 150_000,
+    timeout: HANG_MS,
   } as const;
   const { all, exitCode } = await execa(command, args, options);
   expect(exitCode, all).toBe(0);
@@ -58,7 +59,7 @@ beforeAll(async () => {
   );
 
   await succeeds("npm", "install", "--ignore-scripts", "--no-audit", "--no-fund");
-}, 400_000);
+});
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 

@@ -29,7 +29,7 @@ export function describeGuideExamples(packages: string): void {
   const project = new ReadersProject(packages);
 
   describe("in the guide's install", () => {
-    beforeAll(() => project.setUp(), 300_000);
+    beforeAll(() => project.setUp());
 
     describe("with the guide's servers", () => {
       const servers = { control: "" };
@@ -191,7 +191,7 @@ function testSeveralPrograms(project: ReadersProject, servers: { readonly contro
 }
 
 function testTestRunners(project: ReadersProject): void {
-  test("Vitest runs the guide's test", { timeout: 180_000 }, async () => {
+  test("Vitest runs the guide's test", async () => {
     project.save("job.test.mts", blockWith("testing.md", "ts", 'from "vitest"'));
     expect(await project.type(commandsWith("testing.md", "npx vitest"))).toContain("1 passed");
   });
@@ -209,9 +209,7 @@ function testTestRunners(project: ReadersProject): void {
     expect(await project.type(["node --test plain.mjs"])).toContain("pass 1");
   });
 
-  test("Jest runs the guide's test, also with fake timers, and starts a server", {
-    timeout: 180_000,
-  }, async () => {
+  test("Jest runs the guide's test, also with fake timers, and starts a server", async () => {
     project.save("leader.test.js", blockWith("testing.md", "js", "beforeEach"));
     expect(await project.type(commandsWith("testing.md", "npx jest"))).toMatch(/Tests: +1 passed/);
 

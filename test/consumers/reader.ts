@@ -8,6 +8,7 @@ import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
 import { consecutiveFreePorts } from "../../harness/processes/ports.ts";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import { blocksOf, GUIDE } from "../guide/blocks.ts";
 
 /** A program in the documentation, which the reader saves in a directory of its own. */
@@ -78,7 +79,7 @@ async function type(cwd: string, commands: readonly string[], env = {}): Promise
     cwd,
     env: { ...NPM_SETTINGS, ...env },
     all: true,
-    timeout: 200_000,
+    timeout: HANG_MS,
   });
   return all;
 }
@@ -163,6 +164,6 @@ export class ReadersProject {
     const [, command] = commandsWith("connect.md", "npx tsc");
     const [program, ...args] = command!.split(" ");
     const cwd = join(this.directory, name);
-    return (await execa(program!, args, { cwd, all: true, lines: true, timeout: 30_000 })).all;
+    return (await execa(program!, args, { cwd, all: true, lines: true, timeout: HANG_MS })).all;
   }
 }

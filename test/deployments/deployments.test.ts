@@ -64,7 +64,7 @@ async function createSecrets(directory: string, hosts: readonly string[]): Promi
   await execa("chmod", ["-R", "a+rX", certificate, users]);
 }
 
-describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout: 180_000 }, () => {
+describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", () => {
   let engine: Engine;
 
   beforeAll(async () => {
@@ -76,7 +76,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
   afterAll(async () => {
     await engine[Symbol.asyncDispose]();
     rmSync(engine.directory, { recursive: true, force: true, maxRetries: 5 });
-  }, 600_000);
+  });
 
   /** Writes through the first server, replaces all containers, and reads through the last. */
   async function survives(
@@ -125,7 +125,6 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", { timeout:
 
   test.skipIf(!hasHelm)(
     "our chart with TLS and logins keeps its data through a rolling update (needs conda-forge)",
-    { timeout: 360_000 },
     async () => {
       await using deployment = new Deployment(engine);
       const hosts = [0, 1, 2].map((at) => `zoetrope-${at}.zoetrope-servers`);

@@ -5,7 +5,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { until } from "../../harness/processes/until.ts";
+import { HANG_MS, until } from "../../harness/processes/until.ts";
 
 export class Engine implements AsyncDisposable {
   readonly directory: string;
@@ -69,7 +69,7 @@ events_logger = "file", lock_type = "file" }`,
       all: true,
       reject: false,
       stdin: "ignore",
-      timeout: 60_000,
+      timeout: HANG_MS,
     } as const;
 
     const { failed, all } = await execa(

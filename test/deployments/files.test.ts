@@ -22,7 +22,7 @@ describe.skipIf(!installed)("our files (needs conda-forge)", () => {
   });
 });
 
-describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000 }, () => {
+describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
   let cwd: string;
   let stopServers = async (): Promise<unknown> => undefined;
 
@@ -86,7 +86,7 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", { timeout: 180_000
     await until("kube-apiserver", isReady, { timeoutMs: 120_000, everyMs: 1000 });
     await kubectl("label namespace default pod-security.kubernetes.io/warn=restricted");
     await until("a warning about a pod that may run as root", warns, { timeoutMs: 30_000 });
-  }, 180_000);
+  });
 
   afterAll(async () => {
     await stopServers();

@@ -26,7 +26,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
 
   beforeAll(async () => {
     sides = await startSides(reference);
-  }, 90_000);
+  });
 
   afterAll(() => sides?.apache[Symbol.asyncDispose]());
 

@@ -5,6 +5,7 @@
  */
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import * as op from "../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { Dialogue, type Pair, REFERENCES, type Sides, startSides } from "./dialogue.ts";
@@ -23,11 +24,11 @@ for (const reference of REFERENCES) {
       beforeAll(async () => {
         // Only answers are compared, so the disk does not matter.
         sides = await startSides(reference, ["forceSync=no"]);
-      }, 90_000);
+      });
 
       afterAll(() => sides?.apache[Symbol.asyncDispose]());
 
-      test(`${SCRIPTS} scripts`, { timeout: 60_000 + SCRIPTS * 200 }, async () => {
+      test(`${SCRIPTS} scripts`, { timeout: 2 * HANG_MS + SCRIPTS * 200 }, async () => {
         let roots = 0;
         const same = fc.asyncProperty(scripts(STEPS, reference.isOld), (script) =>
           play(sides, `/r${roots++}`, script),

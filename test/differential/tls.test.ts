@@ -254,11 +254,11 @@ describe.skipIf(!installed)(
       await keyStore("java8.p12", "PKCS12", JAVA_8);
       await trustStore("good.p12", "good.crt", JAVA_8);
       await trustStore("old.p12", "old.pem");
-    }, 120_000);
+    });
 
     afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
-    test("generated chains, in both directions", { timeout: 180_000 }, async () => {
+    test("generated chains, in both directions", async () => {
       const chains = await generateChains();
       const lines = [
         `ssl.keyStore.location=${file("server.pem")}`,
@@ -293,7 +293,7 @@ describe.skipIf(!installed)(
         [],
         ["of the old authority", "of the old authority, with its chain"],
       ],
-    ])("%s", { timeout: 120_000 }, async (_, keys, trusted, more, expected) => {
+    ])("%s", async (_, keys, trusted, more, expected) => {
       const lines = Object.entries({ keyStore: keys, trustStore: trusted }).flatMap(
         ([store, name]) => [
           `ssl.${store}.location=${file(name)}`,

@@ -145,16 +145,14 @@ const THREE =
 describe.skipIf(!javaCompiler)(
   `zoo.cfg beside Apache's parser${unless(javaCompiler, "a JDK with Apache ZooKeeper")}`,
   () => {
-    test("known configuration files have the same meaning", { timeout: 60_000 }, async () => {
+    test("known configuration files have the same meaning", async () => {
       const names = Object.keys(KNOWN_CONFIGS);
       const files = Object.values(KNOWN_CONFIGS).map(write);
       const apache = await theirs(files);
       names.forEach((name, at) => void expect.soft(ours(files[at]!), name).toBe(apache[at]));
     });
 
-    test("no setting with which Apache starts prevents the start", {
-      timeout: 60_000,
-    }, async () => {
+    test("no setting with which Apache starts prevents the start", async () => {
       const files = LINES.map((line) => write({ text: `${THREE}${line}\n` }));
       const apache = await theirs(files);
       const stopped = LINES.filter(

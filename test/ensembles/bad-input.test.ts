@@ -45,7 +45,7 @@ describe("invalid input from clients", () => {
     server = await ensemble.leader();
     bystander = connect(server.address, { sessionTimeoutMs: 10_000 });
     await bystander.create("/bystander", "well", { ephemeral: true });
-  }, 60_000);
+  });
   afterAll(async () => {
     await bystander.close();
     await ensemble[Symbol.asyncDispose]();
@@ -145,9 +145,7 @@ describe("invalid input from clients", () => {
     },
   );
 
-  test("fifty connections that send garbage do not affect other clients", {
-    timeout: 60_000,
-  }, async () => {
+  test("fifty connections that send garbage do not affect other clients", async () => {
     const others = Array.from({ length: 50 }, (_, i) =>
       exchange(server.clientPort, [garbage(3, i + 1)]),
     );
@@ -197,9 +195,7 @@ describe("damaged disks", () => {
     return end;
   }
 
-  test("an incomplete record at the end of the log is removed, and nothing before it is lost", {
-    timeout: 60_000,
-  }, async () => {
+  test("an incomplete record at the end of the log is removed, and nothing before it is lost", async () => {
     await using ensemble = await startEnsemble({ servers: 1 });
 
     const { server, file } = await killedAfter(ensemble, 50, "log");
@@ -224,9 +220,7 @@ describe("damaged disks", () => {
     expect(await countOf(server)).toBe(60);
   });
 
-  test("a flipped bit in the middle of the log prevents the start, with a message that names file and offset", {
-    timeout: 60_000,
-  }, async () => {
+  test("a flipped bit in the middle of the log prevents the start, with a message that names file and offset", async () => {
     await using ensemble = await startEnsemble({ servers: 1 });
     const { server, file } = await killedAfter(ensemble, 50, "log");
     flipBit(file, Math.floor(usedBytes(file) / 2));
@@ -236,9 +230,7 @@ describe("damaged disks", () => {
     expect(server.log).not.toContain("    at ");
   });
 
-  test("if the newest snapshot is damaged, the one before it is used", {
-    timeout: 60_000,
-  }, async () => {
+  test("if the newest snapshot is damaged, the one before it is used", async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
     const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     flipBit(newest, Math.floor(statSync(newest).size / 2));
@@ -248,9 +240,7 @@ describe("damaged disks", () => {
     expect(server.log).toMatch(/WARN .*snapshot\.[0-9a-f]+/);
   });
 
-  test("a snapshot that was incomplete when the server was killed is ignored", {
-    timeout: 60_000,
-  }, async () => {
+  test("a snapshot that was incomplete when the server was killed is ignored", async () => {
     await using ensemble = await startEnsemble({ servers: 1, settings: ["snapCount=30"] });
     const { server, file: newest } = await killedAfter(ensemble, 200, "snapshot");
     truncateSync(newest, Math.floor(statSync(newest).size / 2));

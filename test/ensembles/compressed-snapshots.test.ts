@@ -23,48 +23,44 @@ describe.skipIf(apacheClassPath === null)(
       ["snappy", "zoetrope", "apache"],
       ["gz", "apache", "zoetrope"],
       ["snappy", "apache", "zoetrope"],
-    ] as const)(
-      "with %s, written by %s and read by %s",
-      { timeout: 60_000 },
-      async ([method, writer, reader]) => {
-        await using ensemble = await startEnsemble({
-          servers: 1,
-          kind: writer,
-          settings: [`snapshot.compression.method=${method}`, "snapCount=20"],
-        });
-        const server = ensemble.server(1);
-        const files = (pattern: RegExp) =>
-          readdirSync(server.filesDir).filter((name) => pattern.test(name));
-        const snapshots = () => files(/^snapshot\./);
+    ] as const)("with %s, written by %s and read by %s", async ([method, writer, reader]) => {
+      await using ensemble = await startEnsemble({
+        servers: 1,
+        kind: writer,
+        settings: [`snapshot.compression.method=${method}`, "snapCount=20"],
+      });
+      const server = ensemble.server(1);
+      const files = (pattern: RegExp) =>
+        readdirSync(server.filesDir).filter((name) => pattern.test(name));
+      const snapshots = () => files(/^snapshot\./);
 
-        {
-          await using zk = connect(server.address);
-          for (const [at, value] of VALUES.entries()) await zk.create(`/${at}`, value);
-          // The second of these has begun after the last create, and Apache has completed it when
-          // the third begins.
-          const wanted = snapshots().length + 3;
-          await until(
-            "snapshots",
-            () => zk.setData("/", "").then(() => snapshots().length >= wanted),
-            { everyMs: 1 },
-          );
-        }
-
-        await server.kill();
-        expect(snapshots().filter((name) => !name.endsWith(`.${method}`))).toEqual([]);
-        // Without the first logs, only a snapshot has the first nodes.
-        for (const name of files(/^log\./)) {
-          if (Number.parseInt(name.slice(4), 16) < 20) rmSync(join(server.filesDir, name));
-        }
-
-        server.kind = reader;
-        server.start();
-        await server.serves();
+      {
         await using zk = connect(server.address);
-        for (const [at, value] of VALUES.entries()) {
-          expect(value.equals((await zk.getData(`/${at}`)).data!)).toBe(true);
-        }
-      },
-    );
+        for (const [at, value] of VALUES.entries()) await zk.create(`/${at}`, value);
+        // The second of these has begun after the last create, and Apache has completed it when
+        // the third begins.
+        const wanted = snapshots().length + 3;
+        await until(
+          "snapshots",
+          () => zk.setData("/", "").then(() => snapshots().length >= wanted),
+          { everyMs: 1 },
+        );
+      }
+
+      await server.kill();
+      expect(snapshots().filter((name) => !name.endsWith(`.${method}`))).toEqual([]);
+      // Without the first logs, only a snapshot has the first nodes.
+      for (const name of files(/^log\./)) {
+        if (Number.parseInt(name.slice(4), 16) < 20) rmSync(join(server.filesDir, name));
+      }
+
+      server.kind = reader;
+      server.start();
+      await server.serves();
+      await using zk = connect(server.address);
+      for (const [at, value] of VALUES.entries()) {
+        expect(value.equals((await zk.getData(`/${at}`)).data!)).toBe(true);
+      }
+    });
   },
 );

@@ -57,7 +57,7 @@ function copyData(from: ServerProcess, to: ServerProcess): void {
 describe.each([
   ["without a reconfig", false],
   ["after a reconfig", true],
-])("%s", { timeout: 60_000 }, (_name, reconfigured) => {
+])("%s", (_name, reconfigured) => {
   test("moved directories use their new addresses, also on an empty server and after a restart", async () => {
     await using old = await used(reconfigured);
     await using moved = await startEnsemble({ servers: 3, settings: SETTINGS, start: false });
@@ -111,9 +111,7 @@ describe.each([
   });
 });
 
-test("a zoo.cfg that is generated at each start does not undo a reconfig", {
-  timeout: 60_000,
-}, async () => {
+test("a zoo.cfg that is generated at each start does not undo a reconfig", async () => {
   await using ensemble = await used(true);
 
   for (let start = 0; start < 2; start++) {

@@ -67,9 +67,7 @@ async function expectNothingLost(
   }
 }
 
-test("after repeated kill -9 of the leader, no acknowledged write is lost and all sessions continue", {
-  timeout: 300_000,
-}, async () => {
+test("after repeated kill -9 of the leader, no acknowledged write is lost and all sessions continue", async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
   const sessions = writers.map(({ zk }) => zk.sessionId);
@@ -95,9 +93,7 @@ test("after repeated kill -9 of the leader, no acknowledged write is lost and al
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("after kill -9 of all three servers, every acknowledged write is still there", {
-  timeout: 120_000,
-}, async () => {
+test("after kill -9 of all three servers, every acknowledged write is still there", async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
 
@@ -118,9 +114,7 @@ test("after kill -9 of all three servers, every acknowledged write is still ther
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("a follower with an empty data directory receives all data again", {
-  timeout: 120_000,
-}, async () => {
+test("a follower with an empty data directory receives all data again", async () => {
   // Enough txns that the leader must send its whole tree instead of single txns.
   await using ensemble = await startEnsemble({
     servers: 3,
@@ -149,9 +143,7 @@ test("a follower with an empty data directory receives all data again", {
   await expectNothingLost(ensemble, writers);
 });
 
-test("with db.autocreate=false a server without data does not vote, and joins the servers that have data", {
-  timeout: 90_000,
-}, async () => {
+test("with db.autocreate=false a server without data does not vote, and joins the servers that have data", async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     settings: ["db.autocreate=false"],
@@ -187,9 +179,7 @@ test("with db.autocreate=false a server without data does not vote, and joins th
   await expectNothingLost(ensemble, writers);
 });
 
-test("a follower that was stopped receives only its missing txns", {
-  timeout: 90_000,
-}, async () => {
+test("a follower that was stopped receives only its missing txns", async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
   const writers = await startWriters(ensemble);
 
@@ -213,7 +203,7 @@ test("a follower that was stopped receives only its missing txns", {
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("observers serve without a vote", { timeout: 90_000 }, async () => {
+test("observers serve without a vote", async () => {
   await using ensemble = await startEnsemble({ servers: 4, observers: [4] });
   expect(await ensemble.server(4).serves()).toBe("observer");
 

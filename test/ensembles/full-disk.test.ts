@@ -48,7 +48,6 @@ const STALLED_MS = 6000;
 
 test.runIf(mayMount)(
   "when a disk is full, reads continue, and writes continue as soon as there is space (needs Linux, root)",
-  { timeout: 120_000 },
   async () => {
     await using ensemble = await startEnsemble({
       servers: 3,

@@ -75,9 +75,7 @@ const hasApache = apacheClassPath !== null;
 describe.skipIf(!hasApache)(
   `beside Apache ZooKeeper${unless(hasApache, "Apache ZooKeeper")}`,
   () => {
-    test("Apache follows and loads the txns, and as the leader it refuses the writes", {
-      timeout: 120_000,
-    }, async () => {
+    test("Apache follows and loads the txns, and as the leader it refuses the writes", async () => {
       await using ensemble = await startEnsemble({
         servers: 3,
         kind: ["zoetrope", "zoetrope", "apache"],

@@ -8,9 +8,7 @@ import { connect } from "../../src/client/index.ts";
 
 const IDS = [1001, 70_000, 2 ** 31 - 2];
 
-test("every id that zoo.cfg accepts can leave, join and be made the leader", {
-  timeout: 90_000,
-}, async () => {
+test("every id that zoo.cfg accepts can leave, join and be made the leader", async () => {
   await using ensemble = await startEnsemble({
     servers: 3,
     start: false,

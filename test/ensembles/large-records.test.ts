@@ -60,9 +60,6 @@ async function expectExpansionRefused(ensemble: Ensemble): Promise<void> {
 
 test.each([1, 3])(
   "%i servers restart after kill -9 with lower limits than the stored records",
-  {
-    timeout: 240_000,
-  },
   async (servers) => {
     await using ensemble = await startEnsemble({ servers, settings: ["jute.maxbuffer=8000000"] });
     const owner = connect(ensemble.addresses, { sessionTimeoutMs: 10_000 });

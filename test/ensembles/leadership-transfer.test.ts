@@ -48,9 +48,7 @@ async function operated({
   return { ensemble, admin: ports.map((port) => `127.0.0.1:${port}`).join(",") };
 }
 
-test("each server becomes the leader in turn; no request fails, and no client loses its connection", {
-  timeout: 90_000,
-}, async () => {
+test("each server becomes the leader in turn; no request fails, and no client loses its connection", async () => {
   const { ensemble, admin } = await operated();
   await using _ = ensemble;
   const writers = await Promise.all(
@@ -101,9 +99,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   await Promise.all(writers.map(({ zk }) => zk.close()));
 });
 
-test("a stopped leader that freezes past its time limit ends, although it then misses its leader", {
-  timeout: 60_000,
-}, async () => {
+test("a stopped leader that freezes past its time limit ends, although it then misses its leader", async () => {
   // The first tick is due after the time limit for stopping.
   await using ensemble = await startEnsemble({
     servers: 3,
@@ -143,9 +139,6 @@ test("a stopped leader that freezes past its time limit ends, although it then m
 
 test.skipIf(apacheClassPath === null)(
   "an Apache ZooKeeper server can be made the leader too",
-  {
-    timeout: 90_000,
-  },
   async () => {
     const { ensemble, admin } = await operated({ kind: ["apache", "apache", "zoetrope"] });
     await using _ = ensemble;
@@ -167,9 +160,6 @@ test.skipIf(apacheClassPath === null)(
 
 test.skipIf(apacheClassPath === null)(
   "an Apache ZooKeeper server can be made the leader after a reconfig, which closes its election connections",
-  {
-    timeout: 90_000,
-  },
   async () => {
     const { ensemble, admin } = await operated({
       kind: ["zoetrope", "apache", "zoetrope"],

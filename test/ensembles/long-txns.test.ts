@@ -37,7 +37,7 @@ async function ephemeralsAt(server: ServerProcess): Promise<number> {
   return Number(/zk_ephemerals_count\t(\d+)/.exec(await server.ask("mntr"))?.[1]);
 }
 
-test("huge multis and a huge session's end cost no election", { timeout: 120_000 }, async () => {
+test("huge multis and a huge session's end cost no election", async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: SETTINGS });
   const leader = await ensemble.leader();
   const [follower] = await ensemble.followers();

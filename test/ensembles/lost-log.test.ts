@@ -31,7 +31,7 @@ async function hasIt({ address }: ServerProcess): Promise<boolean> {
   return (await zk.exists("/kept")) !== null;
 }
 
-describe("servers that lose their logs", { timeout: 120_000 }, () => {
+describe("servers that lose their logs", () => {
   test("in turn keep the data, and refuse the old log afterwards", async () => {
     await using ensemble = await three();
     await write(ensemble.server(1));

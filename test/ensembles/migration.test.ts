@@ -15,7 +15,6 @@ const isInstalled = apacheClassPath !== null && kazooPython !== null;
 
 test.skipIf(!isInstalled)(
   `an ensemble moves to Zoetrope and back without losing a write or a session${unless(isInstalled, "Apache ZooKeeper or kazoo")}`,
-  { timeout: 400_000 },
   async () => {
     await using ensemble = await startEnsemble({
       servers: 3,

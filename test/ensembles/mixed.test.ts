@@ -10,9 +10,7 @@ import { connect } from "./one-session.ts";
 describe.skipIf(apacheClassPath === null)(
   `beside Apache ZooKeeper${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   () => {
-    test("a Zoetrope follower joins, serves, forwards writes, and continues after the leader's death", {
-      timeout: 120_000,
-    }, async () => {
+    test("a Zoetrope follower joins, serves, forwards writes, and continues after the leader's death", async () => {
       // With equal histories, the server with the highest id wins, which is Apache's.
       await using ensemble = await startEnsemble({
         servers: 3,
@@ -71,7 +69,7 @@ describe.skipIf(apacheClassPath === null)(
       await other.close();
     });
 
-    test("all servers can restart with the data on their disks", { timeout: 120_000 }, async () => {
+    test("all servers can restart with the data on their disks", async () => {
       await using ensemble = await startEnsemble({
         servers: 3,
         kind: ["zoetrope", "apache", "apache"],

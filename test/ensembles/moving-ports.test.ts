@@ -27,9 +27,6 @@ const modeOf = (port: number): Promise<string | undefined> =>
 
 test.for(["zoetrope", "apache"] as const)(
   "a %s server moves all its ports while it serves",
-  {
-    timeout: 120_000,
-  },
   async (kind, { skip }) => {
     skip(kind === "apache" && apacheClassPath === null, "Apache ZooKeeper is not installed");
 

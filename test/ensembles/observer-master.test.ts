@@ -88,9 +88,7 @@ async function workTogether(ensemble: Ensemble, path: string): Promise<void> {
   );
 }
 
-test("a Zoetrope observer learns from a follower, from the leader when that dies, and from the follower again", {
-  timeout: 120_000,
-}, async () => {
+test("a Zoetrope observer learns from a follower, from the leader when that dies, and from the follower again", async () => {
   await using ensemble = await ensembleOf("zoetrope", "zoetrope");
   const leader = await ensemble.leader();
   await learnsFromFollower(ensemble);
@@ -135,7 +133,7 @@ test("a Zoetrope observer learns from a follower, from the leader when that dies
 describe.skipIf(apacheClassPath === null)(
   `with Apache ZooKeeper${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   () => {
-    test("a Zoetrope observer learns from an Apache follower", { timeout: 180_000 }, async () => {
+    test("a Zoetrope observer learns from an Apache follower", async () => {
       await using ensemble = await ensembleOf("apache", "zoetrope");
       const leader = await ensemble.leader();
       const follower = ensemble.server(1);
@@ -155,9 +153,7 @@ describe.skipIf(apacheClassPath === null)(
       await workTogether(ensemble, "/b");
     });
 
-    test("an Apache observer learns from a Zoetrope follower, again after its restart", {
-      timeout: 180_000,
-    }, async () => {
+    test("an Apache observer learns from a Zoetrope follower, again after its restart", async () => {
       await using ensemble = await ensembleOf("zoetrope", "apache");
       const master = ensemble.server(1);
       expect(await syncedObservers(master)).toBe("1");

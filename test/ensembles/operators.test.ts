@@ -27,7 +27,6 @@ async function runOn(kind: ServerKind, options: SequenceOptions): Promise<Sequen
 // late, it cannot prove that the leader has its last change, and waits for the operator.
 test.skipIf(!hasApache).each([3, 11])(
   `sequence %i ends with the tree that it has on Apache${unless(hasApache, "Apache ZooKeeper")}`,
-  { timeout: 300_000 },
   async (seed) => {
     const options = { seed, episodes: 2, withoutCommands: true };
     const ours = await runOn("zoetrope", { ...options, startsInOrder: true });
@@ -39,7 +38,7 @@ test.skipIf(!hasApache).each([3, 11])(
   },
 );
 
-test.each([20])("sequence %i passes with our commands", { timeout: 300_000 }, async (seed) => {
+test.each([20])("sequence %i passes with our commands", async (seed) => {
   const { failure } = await runOn("zoetrope", { seed, episodes: 2 });
   expect(failure).toBeNull();
 });

@@ -34,43 +34,37 @@ function flipBit({ filesDir }: ServerProcess, at = 1000): { name: string; bytes:
 for (const others of ["zoetrope", "apache"] as const) {
   const isPossible = others === "zoetrope" || apacheClassPath !== null;
   const name = `a follower with a damaged log is repaired by ${others} servers, and keeps that log`;
-  test.runIf(isPossible)(
-    `${name}${unless(isPossible, "Apache ZooKeeper")}`,
-    { timeout: 120_000 },
-    async () => {
-      await using ensemble = await startEnsemble({
-        servers: 3,
-        kind: ["zoetrope", others, others],
-        settings: ["preAllocSize=64"],
-      });
-      const victim = ensemble.server(1);
-      await write(victim);
+  test.runIf(isPossible)(`${name}${unless(isPossible, "Apache ZooKeeper")}`, async () => {
+    await using ensemble = await startEnsemble({
+      servers: 3,
+      kind: ["zoetrope", others, others],
+      settings: ["preAllocSize=64"],
+    });
+    const victim = ensemble.server(1);
+    await write(victim);
 
-      await victim.kill();
-      const { name, bytes } = flipBit(victim);
-      victim.start();
-      expect(await victim.serves()).toBe("follower");
-      expect(await countAt(victim)).toBe(NODES);
-      expect(victim.log).toMatch(
-        new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`),
-      );
+    await victim.kill();
+    const { name, bytes } = flipBit(victim);
+    victim.start();
+    expect(await victim.serves()).toBe("follower");
+    expect(await countAt(victim)).toBe(NODES);
+    expect(victim.log).toMatch(
+      new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`),
+    );
 
-      const aside = readdirSync(victim.filesDir).find(
-        (one) => one.startsWith("damaged-") && one.endsWith(name),
-      )!;
-      expect(readFileSync(join(victim.filesDir, aside)).equals(bytes)).toBe(true);
+    const aside = readdirSync(victim.filesDir).find(
+      (one) => one.startsWith("damaged-") && one.endsWith(name),
+    )!;
+    expect(readFileSync(join(victim.filesDir, aside)).equals(bytes)).toBe(true);
 
-      await (await ensemble.leader()).kill();
-      await ensemble.leader();
-      await victim.serves();
-      expect(await countAt(victim)).toBe(NODES);
-    },
-  );
+    await (await ensemble.leader()).kill();
+    await ensemble.leader();
+    await victim.serves();
+    expect(await countAt(victim)).toBe(NODES);
+  });
 }
 
-test("the last copy of committed txns is kept, and salvage continues from it", {
-  timeout: 120_000,
-}, async () => {
+test("the last copy of committed txns is kept, and salvage continues from it", async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
   const [a, b, c] = ensemble.servers as [ServerProcess, ServerProcess, ServerProcess];
   await countAt(c);
@@ -107,9 +101,7 @@ test("the last copy of committed txns is kept, and salvage continues from it", {
   for (const server of ensemble.servers) expect(await countAt(server)).toBe(NODES);
 });
 
-test("salvage finds the best of the damaged copies, and says what is lost", {
-  timeout: 120_000,
-}, async () => {
+test("salvage finds the best of the damaged copies, and says what is lost", async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["preAllocSize=64"] });
   await write(ensemble.server(1));
   await ensemble.killAll();
@@ -144,7 +136,6 @@ test("salvage finds the best of the damaged copies, and says what is lost", {
 
 test.skipIf(apacheClassPath === null)(
   `two epochs with the digests of another charset are no damage${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
-  { timeout: 180_000 },
   async () => {
     await using ensemble = await startEnsemble({
       servers: 3,
@@ -190,9 +181,7 @@ test.skipIf(apacheClassPath === null)(
   },
 );
 
-test("a running server finds a flipped bit, and later starts from its own files", {
-  timeout: 60_000,
-}, async () => {
+test("a running server finds a flipped bit, and later starts from its own files", async () => {
   await using ensemble = await startEnsemble({
     servers: 1,
     settings: ["tickTime=200", "preAllocSize=64", "zoetrope.scrubInterval=3000"],

@@ -24,7 +24,7 @@ async function nodesAt(server: ServerProcess): Promise<string[]> {
 }
 
 describe.skipIf(!hasApache)(`undecodable writes${unless(hasApache, "Apache ZooKeeper")}`, () => {
-  test("do not keep us from Apache's files", { timeout: 90_000 }, async () => {
+  test("do not keep us from Apache's files", async () => {
     const settings = ["preAllocSize=64"];
     await using ensemble = await startEnsemble({ servers: 1, kind: "apache", settings });
     const server = ensemble.server(1);

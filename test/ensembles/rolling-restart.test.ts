@@ -8,9 +8,7 @@ import { differences, loadOf, SteadyWriter } from "./steady-writer.ts";
 /** Each client knows only one server, which must be back within this time. */
 const SESSION_MS = 40_000;
 
-test("all servers are restarted in turn: clients of the others do not notice, and no session is lost", {
-  timeout: 300_000,
-}, async () => {
+test("all servers are restarted in turn: clients of the others do not notice, and no session is lost", async () => {
   await using ensemble = await startEnsemble({ servers: 3, settings: ["tickTime=2000"] });
   const zk = connect(ensemble.addresses);
   await zk.create("/load", null);

@@ -20,7 +20,6 @@ const remark = canRun ? "" : " (not run: it needs the whole history, see git fet
 
 test.runIf(canRun)(
   `an ensemble is upgraded and goes back under load, and loses no write or session${remark}`,
-  { timeout: 300_000 },
   async () => {
     const { directory } = buildRevision(EARLIER_COMMIT, () => {});
     const launchers = {

@@ -68,7 +68,7 @@ test("a given ensemble with other data is judged with its logs under a module's 
     exitCode: 1,
     all: expect.stringContaining("1 of 2 histories are valid."),
   });
-}, 240_000);
+});
 
 test("after a start has failed, no other server is stopped", async () => {
   await using ensemble = await startEnsemble({ servers: 3 });
@@ -87,7 +87,7 @@ test("after a start has failed, no other server is stopped", async () => {
   }
   expect((await running).all).toMatch(/"start" of server .* has failed: .*: no such unit/);
   expect(ensemble.running).toHaveLength(2);
-}, 120_000);
+});
 
 test.each(["Ctrl-C", "a closed output"])(
   "without --nemesis there is no fault, and after %s the run's znode below a chroot is removed",
@@ -141,7 +141,6 @@ test.skipIf(referenceClassPath === null)(
     );
     expect(await execa("sh", ["-c", repeat], OPTIONS)).toMatchObject({ exitCode: 0 });
   },
-  240_000,
 );
 
 test("if the servers never serve, the run leaves a record, and its report says why", async () => {
@@ -155,7 +154,7 @@ test("if the servers never serve, the run leaves a record, and its report says w
   expect(all).toContain("Server 1 ended by itself (exit code 3)");
   expect(all).toMatch(/^report: .*index.html\nverdict: unknown, run failed$/m);
   expect(exitCode).toBe(2);
-}, 60_000);
+});
 
 test("an error that nobody catches ends the run with a record too", async () => {
   // The error is thrown in a timer, once the run has said that its load begins.
@@ -175,7 +174,7 @@ test("an error that nobody catches ends the run with a record too", async () => 
   expect(all).toContain("NO VERDICT, run failed: a bug in the run");
   expect(all).toMatch(/^report: .*index.html$/m);
   expect(exitCode).toBe(2);
-}, 60_000);
+});
 
 test.each([
   ["--connect=a:1 --nemesis=pause-one", "it needs --pause and --resume"],
@@ -251,4 +250,4 @@ test("the demo ends in the report of a violation, which the list of all runs lin
   // The violation links to the replay of the servers' traces.
   expect(page).toMatch(/<a href="charts.html#at=\d+&amp;server=\d">/);
   expect(readFileSync(join(out, link!, "../charts.html"), "utf8")).toContain('id="recording"');
-}, 240_000);
+});

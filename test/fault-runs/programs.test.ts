@@ -51,13 +51,12 @@ const isInstalled =
 
 describe.skipIf(!isInstalled)(
   `kazoo, Curator and ClickHouse${unless(isInstalled, "one of them")}`,
-  { timeout: 300_000 },
   () => {
     // A run lasts for a fixed time. On a busy machine, compiling could use up all of it.
     beforeAll(async () => {
       const options = ["-cp", `${curatorClassPath}`, "-d", folder];
       await execa("javac", [...options, sourceFile("CuratorRecipes.java")]);
-    }, 120_000);
+    });
 
     test("get only legal answers under faults, with the servers' logs and without", async () => {
       const schedule = ["--nemesis=kill-leader,partition-clients", "--fault-seconds=3"];
@@ -134,7 +133,7 @@ test("a proxy by itself records in a tree that is not empty, until Ctrl-C", asyn
 
   expect((await proxy).exitCode).toBe(0);
   expect((await check("alone")).all).toMatch(/verdict: valid.*what other clients may have changed/);
-}, 60_000);
+});
 
 test("the program's exit code is shown, and is no part of the verdict", async () => {
   const cli = `${quoted(inCheckout("bin/zoetrope"))} cli -server $ZOOKEEPER_CONNECT create /a`;
@@ -143,7 +142,7 @@ test("the program's exit code is shown, and is no part of the verdict", async ()
   const { all, exitCode } = await check("exit");
   expect(all).toMatch(/ended with +exit code 7/);
   expect(exitCode).toBe(0);
-}, 60_000);
+});
 
 test("a program that never connects gets the verdict unknown, and advice", async () => {
   await faults("idle", "--run=true", "--servers=1");
@@ -151,4 +150,4 @@ test("a program that never connects gets the verdict unknown, and advice", async
   const { all, exitCode } = await check("idle");
   expect(all).toContain("It must take its connect string from $ZOOKEEPER_CONNECT");
   expect(exitCode).toBe(2);
-}, 60_000);
+});

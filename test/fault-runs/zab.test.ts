@@ -37,7 +37,7 @@ describe.skipIf(!isInstalled)(
         }
       }
       expect([...wanted]).toEqual([]);
-    }, 400_000);
+    });
 
     test.each([
       [
@@ -60,17 +60,13 @@ describe.skipIf(!isInstalled)(
         `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,` +
           `peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
       ],
-    ])(
-      "ZOOKEEPER-%d is reported for %s, and not for %s",
-      async (report, broken, mended, path) => {
-        const { stdout, stderr } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
-        const verdicts = stdout.split("\n").slice(-2);
-        expect(verdicts, `${verdicts.join("; ")}\n${stderr}\n${stdout}`).toEqual([
-          expect.stringContaining(`ZOOKEEPER-${report}`),
-          expect.stringContaining("no violation"),
-        ]);
-      },
-      120_000,
-    );
+    ])("ZOOKEEPER-%d is reported for %s, and not for %s", async (report, broken, mended, path) => {
+      const { stdout, stderr } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
+      const verdicts = stdout.split("\n").slice(-2);
+      expect(verdicts, `${verdicts.join("; ")}\n${stderr}\n${stdout}`).toEqual([
+        expect.stringContaining(`ZOOKEEPER-${report}`),
+        expect.stringContaining("no violation"),
+      ]);
+    });
   },
 );

@@ -196,7 +196,7 @@ async function adviceOf(server: ServerProcess, announces: RegExp): Promise<strin
 
 const NAMED = SITUATIONS.map((it) => [it.name, it] as const);
 
-test.each(NAMED)("%s", { timeout: 90_000 }, async (_, situation) => {
+test.each(NAMED)("%s", async (_, situation) => {
   const { servers, hasLogDir = false, cause, announces, besides, kept } = situation;
   await using ensemble = await filled(servers, hasLogDir);
   const first = ensemble.server(1);

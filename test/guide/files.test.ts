@@ -3,6 +3,7 @@ import { cpSync, readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { serverLine } from "../../harness/processes/zoo-cfg.ts";
 import { create as createRequest } from "../../harness/wire/raw-requests.ts";
@@ -45,7 +46,7 @@ async function restartAndWrite(server: ServerProcess, times: number): Promise<st
   return names;
 }
 
-describe("the procedures of the page", { timeout: 120_000 }, () => {
+describe("the procedures of the page", () => {
   test.each([false, true])("tar of a busy server, dataLogDir %s", async (hasLogDir) => {
     await using ensemble = await filled(3, hasLogDir);
     const first = ensemble.server(1);
@@ -179,7 +180,7 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
 
     voter.log = "";
     stray.start();
-    await expect.poll(() => leader.log, { timeout: 20_000 }).toContain("FOREIGN_SERVER");
+    await expect.poll(() => leader.log).toContain("FOREIGN_SERVER");
     await create(voter, "later");
     expect(await stray.mode()).toBeNull();
     expect(voter.log).not.toContain("the leader is lost");
@@ -241,7 +242,7 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
       readdirSync(descriptors)
         .map((fd) => readlinkSync(join(descriptors, fd)))
         .filter((path) => path.startsWith(server.filesDir) && path.endsWith("(deleted)"));
-    await expect.poll(deletedButOpen, { timeout: 5000 }).toEqual([]);
+    await expect.poll(deletedButOpen, { timeout: stretched(5000) }).toEqual([]);
   });
 
   test.each([
@@ -266,7 +267,7 @@ describe("the procedures of the page", { timeout: 120_000 }, () => {
   });
 });
 
-describe("a standalone server grows onto copies of its directory", { timeout: 120_000 }, () => {
+describe("a standalone server grows onto copies of its directory", () => {
   /**
    * Server 1 runs alone, and a client holds /lock. Servers 2 and 3 have copies of that moment.
    * Then the holder dies, and its session expires on server 1.
@@ -292,7 +293,7 @@ describe("a standalone server grows onto copies of its directory", { timeout: 12
   async function untilLockIsFree(server: ServerProcess): Promise<void> {
     await server.serves();
     await using zk = connect(server.address);
-    await expect.poll(() => zk.exists("/lock"), { timeout: 20_000 }).toBeNull();
+    await expect.poll(() => zk.exists("/lock")).toBeNull();
   }
 
   async function stopAndMakeVoters(ensemble: Ensemble): Promise<void> {
@@ -338,7 +339,7 @@ describe("a standalone server grows onto copies of its directory", { timeout: 12
     original.start();
     copy.start();
     await expect
-      .poll(() => original.log, { timeout: 20_000 })
+      .poll(() => original.log)
       .toContain("stop server 2, and run `zoetrope rejoin` there");
 
     await copy.stop();

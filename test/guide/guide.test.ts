@@ -18,6 +18,7 @@ import { afterAll, expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { curl, unless } from "../../harness/processes/installed.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import { EXPORTS } from "../../scripts/package/entries.ts";
 import { blocksOf, GUIDE } from "./blocks.ts";
 
@@ -58,49 +59,42 @@ test("every example compiles in strict TypeScript", async () => {
   expect(all).toBe("");
 });
 
-test.skipIf(!curl)(
-  `commands for operators${unless(curl, "curl")}`,
-  { timeout: 60_000 },
-  async () => {
-    const directory = mkdtempSync(join(tmpdir(), "zoetrope-operate-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    const [client, admin] = await freePorts(2);
-    const here = (text: string): string =>
-      text.replaceAll(":2181", `:${client}`).replaceAll("8080", `${admin}`);
+test.skipIf(!curl)(`commands for operators${unless(curl, "curl")}`, async () => {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-operate-"));
+  onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
+  const [client, admin] = await freePorts(2);
+  const here = (text: string): string =>
+    text.replaceAll(":2181", `:${client}`).replaceAll("8080", `${admin}`);
 
-    const [config] = blocksOf("operate.md", "ini");
-    writeFileSync(
-      join(directory, "zoo.cfg"),
-      here((config as string).replace("2181", `${client}`)),
+  const [config] = blocksOf("operate.md", "ini");
+  writeFileSync(join(directory, "zoo.cfg"), here((config as string).replace("2181", `${client}`)));
+  mkdirSync(join(directory, "bin"));
+  symlinkSync(join(ROOT, "bin", "zoetrope"), join(directory, "bin", "zoetrope"));
+  for (const id of [1, 2, 3]) {
+    copyFileSync(
+      join(ROOT, `src/cli/explain/fixtures/apache-outages-${id}.log`),
+      join(directory, `zk${id}.log`),
     );
-    mkdirSync(join(directory, "bin"));
-    symlinkSync(join(ROOT, "bin", "zoetrope"), join(directory, "bin", "zoetrope"));
-    for (const id of [1, 2, 3]) {
-      copyFileSync(
-        join(ROOT, `src/cli/explain/fixtures/apache-outages-${id}.log`),
-        join(directory, `zk${id}.log`),
-      );
-    }
+  }
 
-    const script = [
-      `set -e; PATH="${directory}/bin:$PATH"`,
-      "trap 'kill %1; wait %1' EXIT",
-      ...blocksOf("operate.md", "sh"),
-    ];
+  const script = [
+    `set -e; PATH="${directory}/bin:$PATH"`,
+    "trap 'kill %1; wait %1' EXIT",
+    ...blocksOf("operate.md", "sh"),
+  ];
 
-    const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {
-      cwd: directory,
-      all: true,
-      reject: false,
-      timeout: 50_000,
-    });
-    expect(all).toMatch(
-      new RegExp(
-        /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*/.source +
-          /server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/.source,
-        "m",
-      ),
-    );
-    expect(exitCode).toBe(0);
-  },
-);
+  const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {
+    cwd: directory,
+    all: true,
+    reject: false,
+    timeout: HANG_MS,
+  });
+  expect(all).toMatch(
+    new RegExp(
+      /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*/.source +
+        /server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/.source,
+      "m",
+    ),
+  );
+  expect(exitCode).toBe(0);
+});

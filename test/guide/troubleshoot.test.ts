@@ -164,7 +164,7 @@ async function type(title: string, ensemble: Ensemble): Promise<string> {
   return output;
 }
 
-describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, { timeout: 90_000 }, () => {
+describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, () => {
   test("that only look work on running servers", async () => {
     await using ensemble = await filled(3, true);
     await expect(

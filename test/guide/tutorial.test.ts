@@ -16,6 +16,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 
 const PAGE = readFileSync(inCheckout("docs/tutorial.md"), "utf8");
@@ -25,7 +26,7 @@ const NOT_COPIED = [".git", "node_modules", "data", "runs", "coverage"];
 /** As the page says of the run with real faults. */
 const ATTEMPTS = 3;
 
-const SERVERS_WAIT = { timeout: 60_000 };
+const SERVERS_WAIT = { timeout: stretched(60_000) };
 
 test("a reader can follow the tutorial", { timeout: 900_000 }, async () => {
   const steps = stepsOf(PAGE);

@@ -81,7 +81,7 @@ beforeAll(async () => {
 
   await writeClientPackage(clientFolder);
   await install(clientProject, await pack(clientFolder));
-}, 300_000);
+});
 
 afterAll(() => rmSync(place, { recursive: true, force: true }));
 

@@ -10,6 +10,7 @@ import { execa } from "execa";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { drawnFiles, writeFiles } from "../../scripts/diagrams/files.ts";
 import { VIEWS } from "../../scripts/diagrams/views.ts";
 
@@ -32,6 +33,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   beforeEach(async () => {
     errors = [];
     page = await browser.newPage({ viewport: SCREEN });
+    page.setDefaultTimeout(stretched(30_000));
     page.on("pageerror", (error) => errors.push(String(error)));
     page.on(
       "request",

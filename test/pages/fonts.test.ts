@@ -29,41 +29,37 @@ const MEASURE = `
 
 const browser = (await execa("which", ["chromium"], { reject: false })).stdout;
 
-test.skipIf(browser === "")(
-  "text fits its box in every font (needs chromium)",
-  async () => {
-    const folder = mkdtempSync(join(tmpdir(), "zoetrope-fonts-"));
-    try {
-      // Up to date, as stale.test.ts checks.
-      const charts = join(import.meta.dirname, "../../docs/charts");
-      const pictures = readdirSync(charts).filter((name) => name.endsWith(".svg"));
-      const drawings = pictures.map((name) => readFileSync(join(charts, name), "utf8"));
-      const page = `<meta charset="utf-8">${drawings.join("")}`;
-      writeFileSync(join(folder, "page.html"), `${page}<script>${MEASURE}</script>`);
+test.skipIf(browser === "")("text fits its box in every font (needs chromium)", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "zoetrope-fonts-"));
+  try {
+    // Up to date, as stale.test.ts checks.
+    const charts = join(import.meta.dirname, "../../docs/charts");
+    const pictures = readdirSync(charts).filter((name) => name.endsWith(".svg"));
+    const drawings = pictures.map((name) => readFileSync(join(charts, name), "utf8"));
+    const page = `<meta charset="utf-8">${drawings.join("")}`;
+    writeFileSync(join(folder, "page.html"), `${page}<script>${MEASURE}</script>`);
 
-      const { stdout } = await execa(browser, [
-        "--headless",
-        "--disable-gpu",
-        "--no-first-run",
-        "--disable-background-networking",
-        "--disable-component-update",
-        "--disable-sync",
-        // As root, Chromium does not start without this option.
-        ...(process.getuid?.() === 0 ? ["--no-sandbox"] : []),
-        `--user-data-dir=${join(folder, "profile")}`,
-        "--dump-dom",
-        pathToFileURL(join(folder, "page.html")).href,
-      ]);
+    const { stdout } = await execa(browser, [
+      "--headless",
+      "--disable-gpu",
+      "--no-first-run",
+      "--disable-background-networking",
+      "--disable-component-update",
+      "--disable-sync",
+      // As root, Chromium does not start without this option.
+      ...(process.getuid?.() === 0 ? ["--no-sandbox"] : []),
+      `--user-data-dir=${join(folder, "profile")}`,
+      "--dump-dom",
+      pathToFileURL(join(folder, "page.html")).href,
+    ]);
 
-      const measured = JSON.parse(/MEASURED (\{.*\})/.exec(stdout)?.[1] ?? "{}") as {
-        texts: number;
-        wide: string[];
-      };
-      expect(measured.texts).toBeGreaterThan(500);
-      expect(measured.wide).toEqual([]);
-    } finally {
-      rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
-    }
-  },
-  180_000,
-);
+    const measured = JSON.parse(/MEASURED (\{.*\})/.exec(stdout)?.[1] ?? "{}") as {
+      texts: number;
+      wide: string[];
+    };
+    expect(measured.texts).toBeGreaterThan(500);
+    expect(measured.wide).toEqual([]);
+  } finally {
+    rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
+  }
+});

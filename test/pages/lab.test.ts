@@ -8,6 +8,7 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { builtPage, LAB } from "../../scripts/web/build.ts";
 import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
 import { SCENES } from "../../src/web/lab/scenes.ts";
@@ -30,9 +31,10 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     writeFileSync(join(folder, "lab.html"), html);
     browser = await chromium.launch({ executablePath });
     page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     page.on("pageerror", (error) => errors.push(String(error)));
     await page.goto(pathToFileURL(join(folder, "lab.html")).href);
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await browser?.close();
@@ -52,27 +54,29 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     await logs
       .getByTitle("epoch 2, transaction 2: committed", { exact: true })
       .nth(3)
-      .waitFor({ timeout: 60_000 });
+      .waitFor({ timeout: stretched(60_000) });
     const lost = await logs
       .getByTitle(/^epoch 1.*logged/)
       .last()
       .getAttribute("title");
 
     await page.getByRole("button", { name: "Reconnect all cables" }).click();
-    await logs.getByTitle(lost!.replace("logged", "replaced by SNAP")).waitFor({ timeout: 60_000 });
-  }, 150_000);
+    await logs
+      .getByTitle(lost!.replace("logged", "replaced by SNAP"))
+      .waitFor({ timeout: stretched(60_000) });
+  });
 
   test("a click kills the leader, and another server becomes the leader", async () => {
     await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
     const leader = page.getByRole("button", { name: /^Server \d: leader$/ });
-    await leader.waitFor({ timeout: 60_000 });
+    await leader.waitFor({ timeout: stretched(60_000) });
     const before = await leader.getAttribute("aria-label");
     await page.getByRole("button", { name: "Kill the leader" }).click();
     await page.getByRole("button", { name: /^Server \d: down$/ }).waitFor();
-    await leader.waitFor({ timeout: 60_000 });
+    await leader.waitFor({ timeout: stretched(60_000) });
     expect(await leader.getAttribute("aria-label")).not.toBe(before);
     expect(errors).toEqual([]);
-  }, 150_000);
+  });
 
   test("the active state is seen within its whole chart, without scrolling, and a click shows its details", async () => {
     await page
@@ -103,20 +107,18 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     await inner.waitFor({ state: "detached" });
   });
 
-  test.for(SCENES)(
-    "the scene $title plays to its end",
-    { timeout: 150_000 },
-    async ({ title, steps }) => {
-      await page.getByRole("combobox", { name: "Scene" }).selectOption(title);
-      await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
-      await page.requestGC();
-      for (const { say } of steps.slice(1)) {
-        await page.getByRole("button", { name: "Next", exact: true }).click({ timeout: 60_000 });
-        await page.getByText(say).waitFor();
-      }
-      expect(errors).toEqual([]);
-    },
-  );
+  test.for(SCENES)("the scene $title plays to its end", async ({ title, steps }) => {
+    await page.getByRole("combobox", { name: "Scene" }).selectOption(title);
+    await page.getByLabel("Pace").selectOption({ label: "10 times as fast" });
+    await page.requestGC();
+    for (const { say } of steps.slice(1)) {
+      await page
+        .getByRole("button", { name: "Next", exact: true })
+        .click({ timeout: stretched(60_000) });
+      await page.getByText(say).waitFor();
+    }
+    expect(errors).toEqual([]);
+  });
 
   test("the servers have the same traces as in Node.js", async () => {
     const hash = createHash("sha256");
@@ -154,5 +156,5 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
 
     expect(lines).toBeGreaterThan(100);
     expect(createHash("sha256").update(told.join("")).digest("hex")).toBe(hash.digest("hex"));
-  }, 60_000);
+  });
 });

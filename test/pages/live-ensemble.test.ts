@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { type Browser, chromium } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import { type RunningServer, startServer } from "../../src/host/start-server.ts";
@@ -73,7 +74,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       executablePath,
       args: ["--host-resolver-rules=MAP foreign.example 127.0.0.1"],
     });
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await browser?.close();
@@ -88,6 +89,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     await zk.create("/app", "");
 
     const page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     const errors: string[] = [];
     page.on("pageerror", (error) => errors.push(String(error)));
     await page.goto(`http://${admin[0]}/?with=${admin.slice(1).join(",")}`);
@@ -114,10 +116,11 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
 
     await zk.close();
     expect(errors).toEqual([]);
-  }, 60_000);
+  });
 
   test("the leader's chart has the states and events that are listed beside it", async () => {
     const page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     await page.goto(`http://${admin[0]}/?with=${admin.slice(1).join(",")}`);
     await page.getByRole("button", { name: /^Server \d leader/ }).click();
 
@@ -134,10 +137,11 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       expect(picture).toContain(await step.locator("code").textContent());
     }
     expect(await chart.getByRole("button", { name: /^(Open|Close) / }).count()).toBe(0);
-  }, 60_000);
+  });
 
   test("a site whose name resolves to a server gets no answers and no WebSocket", async () => {
     const page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     const rebound = admin[0]!.replace("127.0.0.1", "foreign.example");
     await page.goto(`http://${rebound}/`);
 
@@ -153,10 +157,11 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
       }, address);
       expect(got).toEqual([false, false]);
     }
-  }, 60_000);
+  });
 
   test("the inspector's page passes the charts of all servers to Stately's inspector", async () => {
     const page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     await page.route("https://stately.ai/**", (route) =>
       route.fulfill({ contentType: "text/html", body: INSPECTOR }),
     );
@@ -187,5 +192,5 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
           .evaluate(() => document.title),
       )
       .toMatch("@xstate.");
-  }, 60_000);
+  });
 });

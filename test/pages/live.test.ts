@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { chromium } from "playwright-core";
 import { describe, expect, test } from "vitest";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { connect } from "../../src/client/index.ts";
 import { startServer } from "../../src/host/start-server.ts";
@@ -33,6 +34,7 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
     try {
       await zk.connected();
       const page = await browser.newPage();
+      page.setDefaultTimeout(stretched(30_000));
       const errors: string[] = [];
       page.on("pageerror", (error) => errors.push(String(error)));
 
@@ -104,5 +106,5 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await server.ended;
       rmSync(folder, { recursive: true, force: true });
     }
-  }, 120_000);
+  });
 });

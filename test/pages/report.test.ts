@@ -9,6 +9,7 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
 import { play } from "../../linearizability/checker/self-test/script.ts";
 import { openRun } from "../../linearizability/history/run-folder.ts";
@@ -49,10 +50,11 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
 
     browser = await chromium.launch({ executablePath });
     page = await browser.newPage();
+    page.setDefaultTimeout(stretched(30_000));
     page.on("pageerror", (error) => errors.push(String(error)));
     page.on("request", (request) => requests.push(request.url()));
     await page.goto(pathToFileURL(file).href);
-  }, 120_000);
+  });
 
   afterAll(async () => {
     await browser?.close();

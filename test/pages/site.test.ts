@@ -5,6 +5,7 @@ import { execa, execaNode } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { GENERATOR, installGenerator, WORKSPACE } from "../../scripts/site/generator.ts";
 import { renderSite } from "../../scripts/site/render.ts";
 import { KEY_NAMES } from "../../src/server/config/keys/config-keys.ts";
@@ -19,7 +20,7 @@ test("the generator's lock file names no registry but npm's", () => {
   expect(lock).not.toMatch(/"resolved": "(?!https:\/\/registry\.npmjs\.org\/)/);
 });
 
-describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 150_000 }, () => {
+describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
   let stopServer = () => false;
   let site = "";
   let browser: Browser;
@@ -50,6 +51,7 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
   beforeEach(async () => {
     problems = [];
     page = await browser.newPage({ viewport: { width: 1360, height: 800 } });
+    page.setDefaultTimeout(stretched(30_000));
     page.on("pageerror", (error) => problems.push(String(error)));
     page.on("response", (answer) => answer.status() < 400 || problems.push(answer.url()));
     page.on("request", (request) => {
@@ -123,7 +125,7 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", { timeout: 1
 
     await frame().getByLabel("Pace").selectOption({ label: "real time" });
     const leader = frame().getByRole("button", { name: /^Server \d: leader$/ });
-    await leader.waitFor({ timeout: 60_000 });
+    await leader.waitFor({ timeout: stretched(60_000) });
     await frame().getByRole("button", { name: "Kill the leader" }).click();
     const killed = frame().getByRole("button", { name: /^Server \d: down$/ });
     await killed.waitFor();

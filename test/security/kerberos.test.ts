@@ -9,7 +9,7 @@ import { execa, execaSync } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
-import { until } from "../../harness/processes/until.ts";
+import { HANG_MS, until } from "../../harness/processes/until.ts";
 import { KerberosRealm, kerberos } from "./kerberos-realm.ts";
 
 const possible = kerberos && apacheClassPath !== null;
@@ -59,7 +59,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     const { all } = await execa("java", [...java, ...main, ...command], {
       all: true,
       reject: false,
-      timeout: 50_000,
+      timeout: HANG_MS,
     });
     return all;
   }
@@ -88,7 +88,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     });
   }
 
-  test("a user owns what the ACL names", { timeout: 120_000 }, async () => {
+  test("a user owns what the ACL names", async () => {
     const name = "OWN.TEST";
     await using realm = await KerberosRealm.start(
       join(directory, name),
@@ -115,7 +115,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     );
   });
 
-  test("the service can get a new key while the server runs", { timeout: 120_000 }, async () => {
+  test("the service can get a new key while the server runs", async () => {
     const name = "ROTATED.TEST";
     await using realm = await KerberosRealm.start(
       join(directory, name),
@@ -138,9 +138,6 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
 
   test.skipIf(!kazoo)(
     `kazoo, which also checks the server's identity${unless(kazoo, "kazoo, pure-sasl or kerberos")}`,
-    {
-      timeout: 120_000,
-    },
     async () => {
       const name = "PYTHON.TEST";
       await using realm = await KerberosRealm.start(
@@ -160,7 +157,7 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
         all: true,
         reject: false,
         env,
-        timeout: 50_000,
+        timeout: HANG_MS,
       });
       expect(all.trim()).toBe("own");
     },

@@ -6,6 +6,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../harness/processes/certificates.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { unless } from "../../harness/processes/installed.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts, HOST } from "../../harness/processes/ports.ts";
 import { SUPER_HEADERS, SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { until } from "../../harness/processes/until.ts";
@@ -28,7 +29,6 @@ const PATIENT = { timeoutMs: 30_000 };
 
 test.skipIf(!openssl)(
   `a running server changes to TLS, and never opens that port without it${unless(openssl, "openssl")}`,
-  { timeout: 120_000 },
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "zoetrope-lines-"));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -61,7 +61,7 @@ test.skipIf(!openssl)(
     };
     const expectServedWithTls = async () => {
       const secure = clientOf(securePort, { tls });
-      await expect.poll(() => secure.exists("/"), { timeout: 30_000 }).not.toBe(null);
+      await expect.poll(() => secure.exists("/"), { timeout: stretched(30_000) }).not.toBe(null);
       await secure.close();
     };
 
@@ -89,7 +89,9 @@ test.skipIf(!openssl)(
     const readZooCfg = () => readFileSync(join(one.directory, "zoo.cfg"), "utf8");
     const readMembers = () =>
       readFileSync(/^dynamicConfigFile=(.*)/m.exec(readZooCfg())![1]!, "utf8");
-    await expect.poll(readMembers, { timeout: 30_000 }).toContain(`;0.0.0.0:${uselessPort}`);
+    await expect
+      .poll(readMembers, { timeout: stretched(30_000) })
+      .toContain(`;0.0.0.0:${uselessPort}`);
     await one.kill();
     const file = readZooCfg();
     one.configure(() => file);

@@ -29,7 +29,7 @@ import {
 import { zoetrope } from "../../harness/processes/launch.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
-import { until } from "../../harness/processes/until.ts";
+import { HANG_MS, until } from "../../harness/processes/until.ts";
 import { connect as connectClient } from "../../src/client/index.ts";
 
 const java = javaCompiler && apacheTlsClassPath !== null;
@@ -122,7 +122,7 @@ username="bob" password="secret"; };`,
       `java.security.auth.login.config=${file("jaas.conf")}`,
     ];
     server = (await startEnsemble({ servers: 1, settings, parentDir: directory })).server(1);
-  }, 60_000);
+  });
 
   afterAll(async () => {
     await server?.kill();
@@ -177,7 +177,7 @@ username="bob" password="secret"; };`,
     await execa("openssl", ["s_client", ...options], {
       reject: false,
       stdin: "ignore",
-      timeout: 10_000,
+      timeout: HANG_MS,
     });
     await logged("it does not accept this server's certificate");
   });
@@ -295,11 +295,10 @@ java.security.auth.login.config=${file("jaas.conf")}\n`;
           cwd: directory,
           all: true,
           reject: false,
-          timeout: 60_000,
+          timeout: HANG_MS,
         },
       );
       expect(all).toContain("ok [ip, x509, sasl]");
     },
-    90_000,
   );
 });

@@ -67,9 +67,6 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
   const apache = apacheClassPath !== null;
   test.skipIf(!apache)(
     `are changed to TLS by rolling restarts, including one of Apache's${unless(apache, "Apache ZooKeeper")}`,
-    {
-      timeout: 180_000,
-    },
     async () => {
       const kind = ["zoetrope", "zoetrope", "apache"] as const;
       await using ensemble = await startEnsemble({
@@ -94,9 +91,6 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
 
   test.skipIf(!apache)(
     `log in to each other over TLS, including one of Apache's${unless(apache, "Apache ZooKeeper")}`,
-    {
-      timeout: 120_000,
-    },
     async () => {
       const jaas = (name: string, password: string): string => {
         const module = "org.apache.zookeeper.server.auth.DigestLoginModule required";
@@ -140,9 +134,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     },
   );
 
-  test("refuse plain connections and connections without a trusted certificate", {
-    timeout: 90_000,
-  }, async () => {
+  test("refuse plain connections and connections without a trusted certificate", async () => {
     const unknown = new Authority(directory, "unknown").issue("foreign", "/CN=foreign", {
       hosts: "IP:127.0.0.1",
     });

@@ -202,7 +202,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     trusted.revoke("revoked");
 
     new Authority(directory, "intermediate", own).issue("below", "/CN=below", here);
-  }, 60_000);
+  });
 
   afterEach(() => {
     vi.restoreAllMocks();
@@ -362,7 +362,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
       second.on("error", resolve).renegotiate({}, resolve),
     );
     expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
-  }, 20_000);
+  });
 
   // Without a listener the error is uncaught on Node 20.19, which fails the run.
   test("an invalid record after CONNECT does not end the AdminServer", async () => {

@@ -159,7 +159,7 @@ const VARIATIONS = fc.record({
 });
 type Variation = typeof VARIATIONS extends fc.Arbitrary<infer T> ? T : never;
 
-test.for(CASES)("$guarantee: $name", { timeout: 600_000 }, ({ guarantee, script }) => {
+test.for(CASES)("$guarantee: $name", ({ guarantee, script }) => {
   const property = fc.property(VARIATIONS, (variation) => {
     const legal = checkLinearizability(historyWith(script, "legal", variation));
     expect(legal.violations, "the legal twin").toEqual([]);
@@ -187,7 +187,6 @@ test.for(CASES)("$guarantee is named first if only values are known: $name", (on
 
 test.for([[[]], [["zxid", "xid"]]])(
   "a hole among unanswered writes is found among 5,000 operations (unknown: %j)",
-  { timeout: 120_000 },
   ([unknown]) => {
     const variation = { seed: 1, unrelatedOperations: 5000, znodes: 100, unknown: unknown! };
     const { violations } = checkLinearizability(historyWith(CASES[0]!.script, "bad", variation));

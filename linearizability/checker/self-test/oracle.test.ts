@@ -31,9 +31,7 @@ interface Counted {
   missed: number;
 }
 
-test("for many small histories, both checkers agree with a search of all orders", {
-  timeout: 600_000,
-}, () => {
+test("for many small histories, both checkers agree with a search of all orders", () => {
   const counted: Counted = { legal: 0, illegal: 0, wrongZxids: 0, missed: 0 };
 
   for (let seed = SEED; seed < SEED + HISTORIES; seed++) {

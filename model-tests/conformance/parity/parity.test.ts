@@ -126,8 +126,7 @@ test("every chart has sample data for its events", () => {
   ).toEqual([]);
 });
 
-// Takes seconds on an idle machine; the limit allows for a busy one.
-describe.for(subjects)("$machine.id", { timeout: 90_000 }, ({ machine, samples = NO_SAMPLES }) => {
+describe.for(subjects)("$machine.id", ({ machine, samples = NO_SAMPLES }) => {
   test("the fast step is equivalent to xstate's transition()", () => {
     const table = compileHotTable(machine);
     const unseen = new Set(restingPlaces(machine));

@@ -118,7 +118,6 @@ test.skipIf(!openssl).each(["AES-256-CBC", "PBE-SHA1-3DES", "DES-EDE3-CBC", "NON
 
 test.skipIf(!openssl || !javaCompiler)(
   "in keytool's file for both stores, the chain of the key is not trusted",
-  { timeout: 30_000 },
   () => {
     const directory = temporaryDirectory();
     const own = new Authority(directory, "own");

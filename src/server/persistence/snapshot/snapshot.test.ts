@@ -97,9 +97,7 @@ describe("a snapshot", () => {
     expect(server.storage.snapshots.isDue).toBe(false);
   });
 
-  test("of a large tree waits for a log of comparable size, unless snapCount is set", {
-    timeout: 120_000,
-  }, () => {
+  test("of a large tree waits for a log of comparable size, unless snapCount is set", () => {
     const first = StorageHarness.fresh({ snapCount: null });
     first.logDurably(1, 24, 1_000_000);
     first.takeSnapshot();
@@ -131,9 +129,7 @@ describe("a snapshot", () => {
     expect(write(again, 40_000)).toBe(true);
   });
 
-  test("of a few large nodes does not wait for more than a million txns", {
-    timeout: 120_000,
-  }, () => {
+  test("of a few large nodes does not wait for more than a million txns", () => {
     const server = StorageHarness.fresh({ snapCount: null });
     // Only the size of the tree counts here.
     Object.defineProperty(server.database, "approximateDataSize", { value: 2 ** 32 });
