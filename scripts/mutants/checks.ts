@@ -238,18 +238,26 @@ export function faultRunOf({ faults }: SourceMutant): string[] {
 /** A seed does not repeat the timing of real processes, so a bug need not show in every run. */
 const MAX_FAULT_RUNS = 4;
 
-/** Injects faults into real processes. Returns an expected property that their history violates. */
+/**
+ * Injects faults into real processes. Returns an expected property that their history violates.
+ * @throws Error if the runs violate only other properties, which may not be due to the mutant
+ */
 async function runFaults(trial: Trial): Promise<string | null> {
+  const expected = new RegExp(`^(${trial.mutant.faults?.breaks.join("|") ?? "[A-Z]\\d+"}) `);
+  const violated = new Set<string>();
+
   for (let run = 1; run <= MAX_FAULT_RUNS; run++) {
-    const property = await runFaultsOnce(trial);
-    if (property !== null) return `${property}; in run ${run}`;
+    for (const property of await violationsOfFaultRun(trial)) violated.add(property);
+
+    const found = [...violated].find((property) => expected.test(property));
+    if (found !== undefined) return `${found}; in run ${run}`;
   }
+
+  if (violated.size > 0) throw new Error(`The runs violate only: ${[...violated].join("; ")}`);
   return null;
 }
 
-async function runFaultsOnce({ directory, mutant }: Trial): Promise<string | null> {
-  const breaks = mutant.faults?.breaks ?? ["[A-Z]\\d+"];
-
+async function violationsOfFaultRun({ directory, mutant }: Trial): Promise<string[]> {
   // The checker must not find the run of an earlier mutant.
   rmSync(join(directory, "runs"), { recursive: true, force: true });
   await outputOf(directory, FAULTS, faultRunOf(mutant));
@@ -261,8 +269,8 @@ async function runFaultsOnce({ directory, mutant }: Trial): Promise<string | nul
     reject: false,
   });
   const [, page] = /^report: (.*)\nverdict: violation/m.exec(text) ?? [];
-  if (page === undefined) return null;
+  if (page === undefined) return [];
 
   const report = readFileSync(join(dirname(page), "report.json"), "utf8");
-  return new RegExp(`"property": "((?:${breaks.join("|")}) .*)"`).exec(report)?.[1] ?? null;
+  return Array.from(report.matchAll(/"property": "(.*)"/g), ([, property]) => property!);
 }

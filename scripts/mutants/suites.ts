@@ -5,6 +5,7 @@
 import { join, relative } from "node:path";
 import { execa, execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { formatShare } from "../../harness/share.ts";
 import { SLOW_CHARTS } from "../../model-tests/model-based/slow-charts.ts";
 import { testsNextTo } from "../../model-tests/simulator/changes/nearby-tests.ts";
@@ -97,6 +98,7 @@ function tests(files: readonly string[]): Suite {
         "--maxWorkers=1",
         "--reporter=default",
         "--experimental.fsModuleCache",
+        `--testTimeout=${stretched(60_000)}`,
         `--experimental.fsModuleCachePath=${join(directory, "vitest-cache")}`,
         ...files,
       ]);
