@@ -23,6 +23,7 @@ export const PARTS: Parts = {
     "How it is checked": [
       "docs/testing.md",
       "docs/model-based-tests.md",
+      "docs/host-contract.md",
       "docs/proof.md",
       "docs/proof-argument.md",
     ],
