@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { parseShare, shareOf, testSeeds } from "./share.ts";
+import { casesInTurn, parseShare, shareOf, testSeeds } from "./share.ts";
 
 const sizes = [fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 8 })] as const;
 
@@ -30,4 +30,14 @@ test("a test gets all its seeds, unless TEST_SHARE names a share", () => {
 
 test.for(["0/4", "5/4", "2", "1/0", "a/b", "1/2/3", ""])("'%s' is no share", (text) => {
   expect(() => parseShare(text)).toThrow("It must be a share such as 2/4");
+});
+
+test("of eight shares, two take each slow case, and the night takes all", () => {
+  const cases = ["a", "b", "c", "d", "e"];
+  const taken = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((number) =>
+    casesInTurn(cases, { number, count: 8 }),
+  );
+
+  expect(taken.sort().join("")).toBe("aabbccddee");
+  expect(casesInTurn(cases, { number: 1, count: 1 })).toEqual(cases);
 });

@@ -36,6 +36,20 @@ export function shareOf<T>(items: readonly T[], { number, count }: Share): T[] {
   return items.filter((_, index) => index % hands === (number - 1) % hands);
 }
 
+/** A larger share, for work that must have its turn in at least one of `runs` runs. */
+export function atLeastOneIn(runs: number, share: Share): Share {
+  const count = Math.min(runs, share.count);
+  return { number: ((share.number - 1) % count) + 1, count };
+}
+
+/**
+ * The slow cases or test files that have their turn: a quarter. They differ more from each other
+ * than seeds do, so their turn comes more often.
+ */
+export function casesInTurn<T>(cases: readonly T[], share = testShare()): T[] {
+  return shareOf(cases, atLeastOneIn(4, share));
+}
+
 /** The share that a test should take. `npm run check` sets the variable TEST_SHARE. */
 export function testShare(): Share {
   return parseShare(process.env["TEST_SHARE"] ?? formatShare(EVERYTHING));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { testSeeds } from "../../harness/share.ts";
+import { casesInTurn, testSeeds } from "../../harness/share.ts";
 import { SCENARIOS } from "../../linearizability/availability/scenarios.ts";
 import { disturbances } from "./simulated.ts";
 
@@ -9,7 +9,7 @@ const SEEDS = testSeeds(Number(process.env["AVAILABILITY_SEEDS"] ?? 2), SEED);
 // The simulator has none of Apache's servers.
 const UNMIXED = SCENARIOS.filter(({ isApache }) => isApache === undefined);
 
-test.for(UNMIXED)("$name", async ({ name }) => {
+test.for(casesInTurn(UNMIXED))("$name", async ({ name }) => {
   for (const seed of SEEDS) {
     const repeat =
       `TEST_SEED=${seed} AVAILABILITY_SEEDS=1 AVAILABILITY_LOG=1 ` +

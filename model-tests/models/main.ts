@@ -5,6 +5,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { addCounts, type FiredCounts, LiveCoverage } from "../../harness/chart-coverage.ts";
+import { EVERYTHING, parseShare } from "../../harness/share.ts";
 import {
   atLeast,
   commandLine,
@@ -31,6 +32,7 @@ import {
   type ShowCounterexample,
 } from "../model-checker/show-counterexample.ts";
 import { familyOf, searchesOf } from "./searches.ts";
+import { searchesInTurn } from "./turns.ts";
 
 const command = commandLine(
   "npm run check -- models",
@@ -41,7 +43,7 @@ const command = commandLine(
 )
   .argument("[names...]", "searches or families of searches; default: all quick searches")
   .option("--list", "show the names")
-  .option("--except <names...>", "leave out these searches or families")
+  .option("--share <n/of>", "only the searches that have their turn in this share", parseShare)
   .option("--long", "the long searches of the named families too")
   .option("--property <name>", "check only this invariant or goal, even if another one fails first")
   .option("--seconds <n>", "stop a search, incomplete, after this time", atLeast(0))
@@ -62,29 +64,15 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   }
 
   const show = await counterexamplePrinter(options.diagrams);
-  const { except = [] } = options;
-  const known = await searchesOf(
-    names.length === 0 ? undefined : [...names, ...except].map(familyOf),
-  );
-  const isNamed = (search: Search, name: string) =>
-    [search.name, familyOf(search.name)].includes(name);
-  const unknown = except.find((name) => !known.some((search) => isNamed(search, name)));
-  if (unknown !== undefined) {
-    throw new UsageError(`No search is named ${unknown}; --list shows the names.`);
-  }
-
-  const chosen = known.filter(
-    (search) =>
-      isChosen(search, names, options.long === true) &&
-      !except.some((name) => isNamed(search, name)),
-  );
+  const known = await searchesOf(names.length === 0 ? undefined : names.map(familyOf));
+  const chosen = known.filter((search) => isChosen(search, names, options.long === true));
   if (chosen.length === 0) {
     throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);
   }
 
-  const { property } = options;
-  const searches =
-    property === undefined ? chosen : chosen.map((one) => checkingOnly(property, one));
+  const { property, share = EVERYTHING } = options;
+  const due = searchesInTurn(chosen, share);
+  const searches = property === undefined ? due : due.map((one) => checkingOnly(property, one));
 
   if (options.walks !== undefined) {
     const walk = { walks: options.walks, seed: options.seed, maxSteps: options.steps };

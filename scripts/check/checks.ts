@@ -2,7 +2,7 @@
  * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
  * docs/testing.md says what each one tries.
  */
-import { formatShare, type Share, shareOf } from "../../harness/share.ts";
+import { formatShare, type Share } from "../../harness/share.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -45,6 +45,12 @@ interface ProgramCheck extends Described {
 /** A check that consists of test files: those in a folder, or those of projects of vitest. */
 export interface TestCheck extends Described {
   readonly tests: { readonly folder: string } | { readonly projects: readonly string[] };
+
+  /**
+   * Slow files of the folder that take turns, without ".test.ts". Their order gives each share
+   * about the same time. All other files run every time.
+   */
+  readonly inTurns?: readonly string[];
 }
 
 /** A check that is also typed so often that it has an npm script. */
@@ -78,29 +84,6 @@ const STATIC: readonly Check[] = [
     seconds: 60,
     tests: { folder: "scripts/diagrams" },
   },
-];
-
-/**
- * The searches of the model checker that take 20 s or more. They take turns, while every run makes
- * all the others. Their order gives each share about the same time.
- */
-const LONGEST_SEARCHES = [
-  "zab/crash and break",
-  "servers/transfer",
-  "servers/any fault",
-  "zab/three txns",
-  "repair/break",
-  "joined/crash",
-  "servers/lock at a follower",
-  "servers/reconfig of a role",
-  "servers/early answer",
-  "repair/crash",
-  "joined/start",
-  "joined/break",
-  "repair/two damages",
-  "election/new epoch",
-  "servers/late write",
-  "reconfig/two changes",
 ];
 
 /**
@@ -144,11 +127,7 @@ const MODELS: readonly Check[] = [
     shows: "the invariants hold in every interleaving within small bounds",
     seconds: 500,
     program: "model-tests/models",
-    args: ({ share }) => {
-      const taken = shareOf(LONGEST_SEARCHES, share);
-      const others = LONGEST_SEARCHES.filter((name) => !taken.includes(name));
-      return others.length === 0 ? [] : ["--except", ...others];
-    },
+    args: ({ share }) => [`--share=${formatShare(share)}`],
   },
   {
     name: "model-based",
@@ -247,12 +226,23 @@ const SYSTEMS: readonly Check[] = [
     shows: "fault runs work on other systems too, and find known bugs",
     seconds: 250,
     tests: { folder: "test/fault-runs" },
+    inTurns: ["own-system", "programs", "zab"],
   },
   {
     name: "ensembles",
     shows: "failover, growth, repair and ensembles with Apache's servers work",
     seconds: 390,
     tests: { folder: "test/ensembles" },
+    inTurns: [
+      "versions",
+      "operators",
+      "migration",
+      "repair",
+      "observer-master",
+      "leadership-transfer",
+      "small-heap",
+      "edited-configurations",
+    ],
   },
   {
     name: "differential",
@@ -322,6 +312,7 @@ const SYSTEMS: readonly Check[] = [
     shows: "the guide's procedures and the tutorial work, and its programs survive faults",
     seconds: 350,
     tests: { folder: "test/guide" },
+    inTurns: ["tutorial", "files"],
   },
   {
     name: "consumers",

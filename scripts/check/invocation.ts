@@ -1,7 +1,9 @@
 /** Turns a check of checks.ts into the command line and the variables that run it. */
+
+import { readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
-import { formatShare } from "../../harness/share.ts";
+import { casesInTurn, formatShare } from "../../harness/share.ts";
 import type { Check, Extent, TestCheck } from "./checks.ts";
 
 const VITEST = inCheckout("node_modules/vitest/vitest.mjs");
@@ -38,7 +40,7 @@ export function invocationOf(
   const reporters = results === undefined ? [] : jsonReport(resolve(results, `${check.name}.json`));
   return {
     file: process.execPath,
-    args: [VITEST, "run", ...selectionOf(check), ...args, ...reporters],
+    args: [VITEST, "run", ...selectionInTurn(check, extent), ...args, ...reporters],
     env: {
       VITEST_MAX_WORKERS: String(extent.cores),
       TEST_SHARE: formatShare(extent.share),
@@ -51,6 +53,19 @@ export function invocationOf(
 export function selectionOf({ tests }: TestCheck): string[] {
   if ("folder" in tests) return [`${tests.folder}/`];
   return tests.projects.map((project) => `--project=${project}`);
+}
+
+/** Like `selectionOf`, without the files that do not have their turn. */
+function selectionInTurn(check: TestCheck, { share }: Extent): string[] {
+  const { tests, inTurns } = check;
+  if (inTurns === undefined || !("folder" in tests)) return selectionOf(check);
+
+  // The other files must be named, because vitest ignores --exclude if there are projects.
+  const due = casesInTurn(inTurns, share);
+  const leftOut = inTurns.filter((name) => !due.includes(name)).map((name) => `${name}.test.ts`);
+  return readdirSync(inCheckout(tests.folder), { recursive: true, encoding: "utf8" })
+    .filter((file) => file.endsWith(".test.ts") && !leftOut.includes(file))
+    .map((file) => `${tests.folder}/${file}`);
 }
 
 /** The options with which vitest also writes its results to a file. */

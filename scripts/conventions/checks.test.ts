@@ -1,9 +1,10 @@
 /** Every test and every check is run, and a check has one name: in its folder and in the docs. */
-import { relative } from "node:path";
+import { basename, relative } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { CHECKS, type TestCheck } from "../check/checks.ts";
+import { CHECKS, SHARES, type TestCheck } from "../check/checks.ts";
+import { invocationOf } from "../check/invocation.ts";
 import { readRepository } from "./text.ts";
 
 const repository = readRepository();
@@ -33,6 +34,23 @@ test("npm test and npm run check together run each test file once", () => {
 
   expect([...filesOfNpmTest, ...filesOfChecks].sort()).toEqual(existing.sort());
 });
+
+test.for(CHECKS.filter((check): check is TestCheck => "inTurns" in check))(
+  "exactly the named files of $name take turns, and each gets one",
+  (check) => {
+    const runs = Array.from({ length: SHARES }, (_, index) => {
+      const share = { number: index + 1, count: SHARES };
+      return invocationOf(check, { seed: undefined, share, isNightly: false, cores: 1 }).args;
+    });
+    const files = filesOf(check.tests);
+    const sometimesLeftOut = files.filter((path) => runs.some((args) => !args.includes(path)));
+
+    expect(runs.flat()).toEqual(expect.arrayContaining(files));
+    expect(sometimesLeftOut.map((path) => basename(path, ".test.ts")).sort()).toEqual(
+      check.inTurns!.toSorted(),
+    );
+  },
+);
 
 test("npm run check runs every program of model-tests and test", () => {
   const programs = CHECKS.flatMap((check) => ("program" in check ? check.program : []));

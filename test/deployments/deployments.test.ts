@@ -19,6 +19,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { Authority } from "../../harness/processes/certificates.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath } from "../../harness/processes/installed.ts";
+import { casesInTurn } from "../../harness/share.ts";
 import { connect } from "../../src/client/index.ts";
 import { type Container, Deployment, type Service } from "./deployment.ts";
 import { Engine } from "./engine.ts";
@@ -106,7 +107,7 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", () => {
     expect(modes.map(({ output }) => /Mode: (\w+)/.exec(output)?.[1]).sort()).toEqual(expected);
   }
 
-  test.each([
+  const DEPLOYMENTS: [string, (at: string) => string | readonly Service[]][] = [
     ["our manifest", (at: string) => statefulSet(inCheckout("deploy/kubernetes.yaml"), at)],
     [
       "a manifest with its own command and volume",
@@ -118,7 +119,8 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", () => {
       "root without capabilities",
       () => [{ ...single("official", {}, "data:/data", "log:/datalog"), cap_drop: ["ALL"] }],
     ],
-  ])("%s keeps its data", async (_, specs) => {
+  ];
+  test.each(casesInTurn(DEPLOYMENTS))("%s keeps its data", async (_, specs) => {
     await using deployment = new Deployment(engine);
     await survives(deployment, specs(deployment.directory));
   });

@@ -7,6 +7,7 @@ import { basename, join } from "node:path";
 import { expect, test } from "vitest";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { casesInTurn } from "../../harness/share.ts";
 import {
   create,
   damageSecond,
@@ -196,7 +197,7 @@ async function adviceOf(server: ServerProcess, announces: RegExp): Promise<strin
 
 const NAMED = SITUATIONS.map((it) => [it.name, it] as const);
 
-test.each(NAMED)("%s", async (_, situation) => {
+test.each(casesInTurn(NAMED))("%s", async (_, situation) => {
   const { servers, hasLogDir = false, cause, announces, besides, kept } = situation;
   await using ensemble = await filled(servers, hasLogDir);
   const first = ensemble.server(1);

@@ -10,6 +10,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import { curl, unless } from "../../harness/processes/installed.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { casesInTurn } from "../../harness/share.ts";
 import { GUIDE } from "./blocks.ts";
 import {
   damageSecond,
@@ -187,7 +188,7 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, () => {
   const cases = SITUATIONS.flatMap(({ layouts = [false, true], ...it }) =>
     layouts.map((hasLogDir) => ({ ...it, hasLogDir })),
   );
-  test.each(cases)(
+  test.each(casesInTurn(cases))(
     "$title: $says, dataLogDir $hasLogDir",
     async ({ title, hasLogDir, servers, says, cause, mend, kept }) => {
       await using ensemble = await filled(servers, hasLogDir);

@@ -1,0 +1,31 @@
+/** Which of the quick searches a run of `npm run check` makes. */
+import { atLeastOneIn, type Share, shareOf } from "../../harness/share.ts";
+import type { Search } from "../model-checker/search.ts";
+
+/** The searches that take 20 s or more. Their order gives each share about the same time. */
+export const LONGEST_SEARCHES = [
+  "zab/crash and break",
+  "servers/transfer",
+  "servers/any fault",
+  "zab/three txns",
+  "repair/break",
+  "joined/crash",
+  "servers/lock at a follower",
+  "servers/reconfig of a role",
+  "servers/early answer",
+  "repair/crash",
+  "joined/start",
+  "joined/break",
+  "repair/two damages",
+  "election/new epoch",
+  "servers/late write",
+  "reconfig/two changes",
+];
+
+/** The share's part of the longest searches, and half of the others. */
+export function searchesInTurn(searches: readonly Search[], share: Share): Search[] {
+  const longest = LONGEST_SEARCHES.flatMap((name) => searches.filter((it) => it.name === name));
+  const others = searches.filter((search) => !longest.includes(search));
+
+  return [...shareOf(others, atLeastOneIn(2, share)), ...shareOf(longest, share)];
+}
