@@ -283,7 +283,8 @@ export class RequestStream {
     request: Request,
     { isConnected }: { readonly isConnected: boolean },
   ): void {
-    const credentials: Credentials = { scheme, auth, request };
+    // The secret is copied, because a careful caller wipes its buffer after the call.
+    const credentials: Credentials = { scheme, auth: auth && Buffer.from(auth), request };
     this.#credentials.push(credentials);
     if (isConnected) this.#writeAuth(credentials);
   }
