@@ -418,7 +418,11 @@ export class RequestStream {
       this.#oversizedLosses = 0;
     }
 
-    if (zxid > 0) this.lastZxid = zxid;
+    // Many watches take several setWatches requests. Until the last one is answered, missed events
+    // may be still to come, and another connection would have to ask for them from the old zxid.
+    const isRestoringWatches = xid === Xid.setWatches && this.#queue.first()?.xid === xid;
+    if (zxid > 0 && !isRestoringWatches) this.lastZxid = zxid;
+
     if (request.watcher !== null) this.#registerWatch(request, err);
     this.#observeReply(request, err, zxid);
     this.#settle(request, err, value);
