@@ -16,6 +16,7 @@ import { ConnectionCore } from "../../src/client/connection/connection-core.ts";
 import { frame } from "../../src/client/connection/request.ts";
 import { type ClientIoEffect, type ClientSocketId, formatAddress } from "../../src/client/io.ts";
 import type { Stat } from "../../src/client/replies.ts";
+import { digestLogin } from "../../src/client/system/digest-login.ts";
 import type { SessionState } from "../../src/client/watches.ts";
 import { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { assert } from "../../src/common/assert.ts";
@@ -94,6 +95,7 @@ export class ScriptedClientRuntime {
 
   constructor(connectString: string, options: ClientOptions = {}) {
     const { servers, chroot } = parseConnectString(connectString);
+    const { sasl } = options;
 
     this.zk = new ZooKeeper((hooks) => {
       this.core = new ConnectionCore({
@@ -106,9 +108,12 @@ export class ScriptedClientRuntime {
         maxFrameBytes: options.maxFrameBytes ?? 1_000_000,
         backoff: options.backoff ?? { firstMs: 100, maxMs: 1000 },
         session: options.session,
+        holdsRequests: options.holdsRequests ?? false,
+        login: sasl === undefined ? undefined : () => digestLogin(sasl),
         environment: {
           monotonicMs: () => this.nowMs,
-          wallMs: () => this.nowMs,
+          // The wall clock stands still, so that a time limit which relies on it fails its test.
+          wallMs: () => STAT.mtime,
           random: () => this.random,
         },
         perform: (effect) => this.#perform(effect),

@@ -498,3 +498,32 @@ test("a client that is closed without a connection leaves no timer that keeps th
   expect(runtime.zk.state).toBe("closed");
   expect(runtime.armedTimers).toBe(0);
 });
+
+test("a socket that connects after it was given up does not begin a handshake", () => {
+  const runtime = new ScriptedClientRuntime("a:1,b:2");
+  const old = runtime.socket.id;
+  runtime.advance(16_000);
+
+  runtime.core.socketConnected(old);
+  expect(runtime.socket).toMatchObject({ server: "b:2", writes: 0 });
+});
+
+test("each address of a name gets an equal share of T, also in the first attempt", () => {
+  const runtime = new ScriptedClientRuntime("a:1", { sessionTimeoutMs: 30_000 });
+  runtime.core.nameResolved(runtime.socket.id, 3);
+
+  runtime.advance(10_000);
+  expect(runtime.socket.state).toBe("destroyed");
+  runtime.advance(11_000);
+  expect(runtime.sockets).toHaveLength(3);
+});
+
+test("`close` ends the search for a server that accepts writes", () => {
+  const runtime = new ScriptedClientRuntime("a:1,b:2", { readOnly: true });
+  runtime.serve({ readOnly: true });
+  runtime.advance(10_000);
+
+  void runtime.zk.close();
+  runtime.advance(10_000);
+  expect(runtime.sockets.map(({ state }) => state)).toEqual(["destroyed", "destroyed"]);
+});
