@@ -1,12 +1,8 @@
 /** The client's real sockets, against listeners in this process. */
 import { once } from "node:events";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { type AddressInfo, createServer, type Server, Socket } from "node:net";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { createServer as createTlsServer } from "node:tls";
-import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
-import { Authority, openssl } from "../../../harness/processes/certificates.ts";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { connect } from "../connect.ts";
 import type { TlsOptions } from "./socket.ts";
 import { runtimeWith } from "./system-runtime.ts";
@@ -101,25 +97,34 @@ test("small requests are not delayed by Nagle's algorithm", async () => {
   );
 });
 
-describe.skipIf(!openssl)("TLS", () => {
-  let ca: Buffer;
+/**
+ * A key that protects nothing, and its self-signed certificate. The certificate is valid from 2000
+ * to 2999, for the name localhost but not for its address. So these tests need no `openssl`.
+ */
+const IDENTITY = {
+  key: `-----BEGIN PRIVATE KEY-----
+MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg3QyeRlt1EcpZe+AF
+NBE5zKUhP4KDIJxxBhcZIvCExz6hRANCAASaKJfUyi2WxZFtUpL2x1sB0hrX7bvi
+Q1jrMj+qwiKwxMurNf4D23Nyddtwy0N3obAeyoX2u6xV0rF7pRAOsVlb
+-----END PRIVATE KEY-----`,
+  cert: `-----BEGIN CERTIFICATE-----
+MIIBRjCB7KADAgECAgEBMAoGCCqGSM49BAMCMA8xDTALBgNVBAMMBHRlc3QwIBcN
+MDAwMTAxMDAwMDAwWhgPMjk5OTEyMzEwMDAwMDBaMA8xDTALBgNVBAMMBHRlc3Qw
+WTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAASaKJfUyi2WxZFtUpL2x1sB0hrX7bvi
+Q1jrMj+qwiKwxMurNf4D23Nyddtwy0N3obAeyoX2u6xV0rF7pRAOsVlbozcwNTAU
+BgNVHREEDTALgglsb2NhbGhvc3QwHQYDVR0OBBYEFJ+BIV8FoafSGxRgZvLhLl7F
+ZGOcMAoGCCqGSM49BAMCA0kAMEYCIQCpqHFSK5DTp9w1VU9ZCzJbPjv7YnUwPwOY
+bSOF3YfHjwIhAJ9PqhEXGlQ6DG1+SS1gi6rzw5PHJKW8YQlWujo7OeLO
+-----END CERTIFICATE-----`,
+};
 
-  /** A key, and its certificate for the name localhost but not for the address. */
-  let identity: { key: Buffer; cert: Buffer };
-
-  beforeAll(() => {
-    const directory = mkdtempSync(join(tmpdir(), "zoetrope-client-tls-"));
-    const authority = new Authority(directory);
-    const pem = readFileSync(authority.issue("server", "/CN=server", { hosts: "DNS:localhost" }));
-    ca = readFileSync(authority.certificate);
-    identity = { key: pem, cert: pem };
-    rmSync(directory, { recursive: true });
-  });
+describe("TLS", () => {
+  const ca = IDENTITY.cert;
 
   test("`connect` names the server, and shows the client's certificate", async () => {
-    const server = createTlsServer({ ...identity, ca, requestCert: true });
+    const server = createTlsServer({ ...IDENTITY, ca, requestCert: true });
     server.on("tlsClientError", (error) => server.emit("error", error));
-    const zk = connect(`localhost:${await listen(server)}`, { tls: { ...identity, ca } });
+    const zk = connect(`localhost:${await listen(server)}`, { tls: { ...IDENTITY, ca } });
     onTestFinished(() => zk.close());
 
     const [peer] = await once(server, "secureConnection");
@@ -129,7 +134,7 @@ describe.skipIf(!openssl)("TLS", () => {
   });
 
   test("a certificate for another host is refused", async () => {
-    const { events } = open(await listen(createTlsServer(identity)), { ca });
+    const { events } = open(await listen(createTlsServer(IDENTITY)), { ca });
     await eventually(() => events).not.toEqual([]);
     expect(events).toEqual([expect.stringContaining("does not match")]);
   });
@@ -142,13 +147,13 @@ describe.skipIf(!openssl)("TLS", () => {
       warn.mockRestore();
     });
 
-    const { events } = open(await listen(createTlsServer(identity)), {});
+    const { events } = open(await listen(createTlsServer(IDENTITY)), {});
     await eventually(() => events).not.toEqual([]);
-    expect(events).toEqual([expect.stringContaining("unable to verify")]);
+    expect(events).toEqual([expect.stringContaining("self-signed")]);
   });
 
   test("an invalid record ends the connection", async () => {
-    const server = createTlsServer(identity, (peer) => peer.on("error", () => {}).write("hello"));
+    const server = createTlsServer(IDENTITY, (peer) => peer.on("error", () => {}).write("hello"));
     const { events, chunks } = open(await listen(server), { ca, servername: "localhost" });
     const [plain] = await once(server, "connection");
     await eventually(() => chunks.join("")).toBe("hello");
