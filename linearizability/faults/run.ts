@@ -33,7 +33,7 @@ import type { Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { PROGRAM_SETTINGS, ProgramLoad } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { floorsOnBusyMachine, quietMsOf, type RunPlan } from "./tiers.ts";
+import { faultsIn, floorsOnBusyMachine, quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -331,8 +331,11 @@ async function injectFaults(
     });
   } else {
     const order = random.shuffled(nemeses);
+
+    // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
+    const minTurns = Math.min(order.length, faultsIn(plan));
     for (let turn = 0; order.length > 0 && !injector.over; turn++) {
-      if (performance.now() + holdMs + restMs > untilMs) break;
+      if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) break;
       await tryToInject(injector, order[turn % order.length]!, holdMs);
       await injector.rest(restMs);
     }

@@ -218,7 +218,7 @@ const SYSTEMS: readonly Check[] = [
     // The night takes every step once.
     args: ({ seed = 1, share, isNightly }) => [
       `--seed=${seed + share.number - 1}`,
-      ...(isNightly ? [] : ["--paths=10"]),
+      ...(isNightly ? [] : ["--paths=15"]),
     ],
   },
   {
