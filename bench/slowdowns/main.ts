@@ -7,9 +7,10 @@ import { join } from "node:path";
 import { Argument, Option } from "@commander-js/extra-typings";
 import { markdownTable } from "../../harness/doc-tables.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
-import { compare, MINUTES } from "../comparison/compare.ts";
+import { type Compared, compare, MINUTES } from "../comparison/compare.ts";
 import { figuresOf } from "../comparison/figures.ts";
 import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "../comparison/loads.ts";
+import { isBusy } from "../comparison/machine.ts";
 import { exitCodeOf, headlinesOf, intervalText, resultText } from "../comparison/report.ts";
 import { percent } from "../comparison/statistics.ts";
 import { CHECKOUT } from "../paths.ts";
@@ -27,11 +28,12 @@ const command = commandLine(
 )
   .addArgument(new Argument("[names...]", "the slowdowns; default: all").choices(SLOWDOWN_NAMES))
   .option("--unchanged <n>", "also make n comparisons without a slowdown", integer(0), 0)
+  .option("--may-be-busy", "do not fail if the machine was too busy to judge a comparison")
   .addOption(new Option("--loads <names...>", "only these loads of the bench").choices(LOAD_NAMES));
 
 /** What one comparison has shown. */
 interface Trial {
-  readonly hasPassed: boolean;
+  readonly bench: "right" | "wrong" | "not judged";
 
   /** The slowdown, what was measured, and the result. */
   readonly cells: readonly string[];
@@ -40,7 +42,7 @@ interface Trial {
 // A normal exit runs the exit handlers, which stop the servers and remove their files.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(1));
 
-await runTool(command, async (names, { unchanged, loads = HEADLINE_LOADS }) => {
+await runTool(command, async (names, { unchanged, mayBeBusy, loads = HEADLINE_LOADS }) => {
   const slowdowns = names.length > 0 ? names : SLOWDOWN_NAMES;
   for (const name of slowdowns) {
     const { headline } = SLOWDOWNS[name];
@@ -55,19 +57,22 @@ await runTool(command, async (names, { unchanged, loads = HEADLINE_LOADS }) => {
   const planned = [...slowdowns, ...new Array<null>(unchanged).fill(null)];
 
   const rows: string[][] = [];
-  let failures = 0;
+  const counts = { right: 0, wrong: 0, "not judged": 0 };
   for (const [at, name] of planned.entries()) {
     console.log(`\n[${at + 1}/${planned.length}] ${name ?? "no slowdown"}`);
     const startedMs = performance.now();
-    const { hasPassed, cells } = await (name === null ? tryNone(loads) : trySlowdown(name, loads));
+    const { bench, cells } = await (name === null ? tryNone(loads) : trySlowdown(name, loads));
 
     rows.push([...cells, clock((performance.now() - startedMs) / 1000)]);
-    if (!hasPassed) failures++;
+    counts[bench]++;
   }
 
   console.log(`\n${markdownTable([["slowdown", "measured", "result", "minutes"], ...rows])}`);
-  console.log(`The bench was right in ${planned.length - failures} of ${planned.length} cases.`);
-  return failures === 0 ? 0 : 1;
+  console.log(`The bench was right in ${counts.right} of ${planned.length} cases.`);
+  const unjudged = counts["not judged"];
+  if (unjudged > 0) console.log(`Not judged, on a busy machine: ${unjudged} of them.`);
+
+  return counts.wrong > 0 || (unjudged > 0 && !mayBeBusy) ? 1 : 0;
 });
 
 async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Promise<Trial> {
@@ -75,23 +80,28 @@ async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Prom
   const ofHeadline = (changes: readonly Change[]) => changes.filter((it) => it.group === headline);
   const isFound = (changes: readonly Change[]) => exitCodeOf(ofHeadline(changes)) === 1;
 
-  const changes = await compareWithItself(name, loads, isFound);
+  const { changes, freeShare } = await compareWithItself(name, loads, isFound);
   const measured = ofHeadline(changes).map(
     (figure) => `${figure.name}: ${percent(figure.change)} (${intervalText(figure)})`,
   );
 
-  const hasPassed = isFound(changes);
-  const result = hasPassed ? "found" : "**missed**";
-  return { hasPassed, cells: [`\`${name}\`: ${what}`, measured.join("; "), result] };
+  const cells = [`\`${name}\`: ${what}`, measured.join("; ")];
+  if (isFound(changes)) return { bench: "right", cells: [...cells, "found"] };
+
+  // On a busy machine, "undecided" is an honest answer. "Unchanged" never is.
+  const isUndecided = ofHeadline(changes).every(({ verdict }) => verdict === "undecided");
+  return isUndecided && isBusy(freeShare)
+    ? { bench: "not judged", cells: [...cells, "not judged"] }
+    : { bench: "wrong", cells: [...cells, "**missed**"] };
 }
 
 async function tryNone(loads: readonly LoadName[]): Promise<Trial> {
-  const changes = await compareWithItself(null, loads);
+  const { changes } = await compareWithItself(null, loads);
   const measured = headlinesOf(changes).map(({ heading }) => heading);
 
   const hasPassed = exitCodeOf(changes) === 0;
   const result = hasPassed ? "no alarm" : "**false alarm**";
-  return { hasPassed, cells: ["none", measured.join("; "), result] };
+  return { bench: hasPassed ? "right" : "wrong", cells: ["none", measured.join("; "), result] };
 }
 
 /** Both sides run the single modules, because nothing can be planted in the bundle. */
@@ -99,13 +109,13 @@ async function compareWithItself(
   slowdown: SlowdownName | null,
   loads: readonly LoadName[],
   isEnough?: (changes: readonly Change[]) => boolean,
-): Promise<readonly Change[]> {
+): Promise<Compared> {
   const options = { probe: false, build: join(CHECKOUT, "build") };
   const now = zoetrope(CHECKOUT, { ...options, slowdown });
   const before = zoetrope(CHECKOUT, options);
 
   const limits = { loads, minutes: MINUTES, dataDir: null, ...(isEnough && { isEnough }) };
-  const { changes } = await compare({ now, before }, limits);
-  console.log(resultText(changes));
-  return changes;
+  const compared = await compare({ now, before }, limits);
+  console.log(resultText(compared.changes));
+  return compared;
 }

@@ -286,7 +286,7 @@ const SYSTEMS: readonly Check[] = [
     program: "bench/slowdowns",
 
     // The other slowdowns need a quiet machine, so they are a step of docs/releasing.md.
-    args: () => ["frequent-blocking", "--loads", "reads"],
+    args: () => ["frequent-blocking", "--may-be-busy", "--loads", "reads"],
     runsAlone: true,
   },
   {

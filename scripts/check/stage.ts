@@ -9,6 +9,9 @@ import { invocationOf } from "./invocation.ts";
 const FAILURE_LINE = /^ *(FAIL |\w*Error: |VIOLATION|Violation|SURVIVED|NO VERDICT|replay: )/;
 const MAX_FAILURE_LINES = 6;
 
+/** The lines of a check that say what its "ok" does not cover. */
+const RESERVATION_LINES = /^(Not judged|Showed a known fault)\b.*/gm;
+
 interface Failure {
   readonly name: string;
   readonly output: string;
@@ -65,6 +68,7 @@ async function run(check: Check, extent: Extent, results?: string): Promise<Fail
     skipped === undefined ? "" : `; ${skipped}, because other software is not installed`;
   const seconds = Math.round(durationMs / 1000);
   console.log(`${name}: ${failed ? "FAILED" : "ok"} (${seconds} s${remark})`);
+  for (const line of all.match(RESERVATION_LINES) ?? []) console.log(`  ${line}`);
 
   return failed ? { name, output: all } : null;
 }
