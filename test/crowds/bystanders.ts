@@ -6,9 +6,11 @@
  * newcomer connects every 100 ms.
  */
 
+import { sleep } from "../../harness/processes/until.ts";
 import { create, getData, setData } from "../../harness/wire/raw-requests.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
-import { type Losses, noLosses } from "./case.ts";
+import { BYSTANDER_TIMEOUT_MS, type Losses, noLosses } from "./case.ts";
+import type { CaseClock } from "./case-clock.ts";
 import { EPHEMERAL, range } from "./costs/cost.ts";
 import { batchOf, Session } from "./session.ts";
 import { type LongestWaits, noWaits, type WaitKind, Waits } from "./waits.ts";
@@ -17,25 +19,13 @@ const REQUEST_EVERY_MS = 50;
 const NEWCOMER_EVERY_MS = 100;
 const SAMPLE_EVERY_MS = 5;
 const PING_EVERY_MS = 1300;
-const SESSION_TIMEOUT_MS = 4000;
 const PINGING_SESSIONS = 10;
-
-/** A request that has waited for longer than this at the end counts as unanswered. */
-const UNANSWERED_AFTER_MS = 1000;
 
 export interface WatchedServer {
   readonly port: number;
 
   /** Reads the server's CPU time. */
   readonly cpuMs: () => number;
-}
-
-export interface MeasuredWaits {
-  /** The longest waits at any server. */
-  readonly longest: LongestWaits;
-
-  /** The number of requests that are still waiting after a second. */
-  readonly unanswered: number;
 }
 
 export class Bystanders implements Disposable {
@@ -49,12 +39,15 @@ export class Bystanders implements Disposable {
   readonly #waits: Waits[] = [];
   readonly #timers: NodeJS.Timeout[] = [];
 
+  /** For each server, a function that sends a write and measures its wait. */
+  readonly #writers: (() => Promise<void>)[] = [];
+
   /** True from the intended loss of the leader until the next leader has committed a write. */
   #expectsElection = false;
 
-  static async start(servers: readonly WatchedServer[]): Promise<Bystanders> {
+  static async start(servers: readonly WatchedServer[], clock: CaseClock): Promise<Bystanders> {
     const bystanders = new Bystanders();
-    await Promise.all(servers.map((server) => bystanders.#startAt(server)));
+    await Promise.all(servers.map((server) => bystanders.#startAt(server, clock)));
     return bystanders;
   }
 
@@ -62,7 +55,7 @@ export class Bystanders implements Disposable {
     return this.#epochs.size - 1;
   }
 
-  /** Forgets the waits so far. */
+  /** Forgets the figures so far. A request that was overdue still counts. */
   restartWaits(): void {
     for (const waits of this.#waits) {
       waits.longest = noWaits();
@@ -76,14 +69,25 @@ export class Bystanders implements Disposable {
     for (const session of this.#sessions) session.expectDisconnection();
   }
 
-  measuredWaits(): MeasuredWaits {
+  /** The longest waits at any server. */
+  longestWaits(): LongestWaits {
     const longest = noWaits();
     for (const kind of Object.keys(longest) as WaitKind[]) {
       longest[kind] = Math.max(...this.#waits.map((waits) => waits.longest[kind]));
     }
+    return longest;
+  }
 
-    const counts = this.#waits.map((waits) => waits.countOlderThan(UNANSWERED_AFTER_MS));
-    return { longest, unanswered: counts.reduce((sum, count) => sum + count) };
+  /** Waits for the last answers. Returns the kinds of requests that have ever been overdue. */
+  async finish(): Promise<WaitKind[]> {
+    for (const timer of this.#timers) clearInterval(timer);
+    this.#every(PING_EVERY_MS, () => Promise.all(this.#sessions.map((session) => session.ping())));
+
+    // One more write shows that each server still serves, and under which leader.
+    for (const write of this.#writers) void write();
+    await Promise.all(this.#waits.map(untilDecided));
+
+    return [...new Set(this.#waits.flatMap(({ overdue }) => [...overdue]))];
   }
 
   [Symbol.dispose](): void {
@@ -92,8 +96,8 @@ export class Bystanders implements Disposable {
     for (const newcomer of this.#newcomers) newcomer.drop();
   }
 
-  async #startAt({ port, cpuMs }: WatchedServer): Promise<void> {
-    const waits = new Waits(cpuMs);
+  async #startAt({ port, cpuMs }: WatchedServer, clock: CaseClock): Promise<void> {
+    const waits = new Waits(cpuMs, () => clock.nowMs);
     this.#waits.push(waits);
 
     const path = `/bystander-${port}`;
@@ -101,7 +105,13 @@ export class Bystanders implements Disposable {
     const write = batchOf([setData(path, "still here")]);
     const active = this.#openSession(port);
     const pinging = range(PINGING_SESSIONS).map(() => this.#openSession(port));
-    this.#recordEpoch(await active.send(batchOf([create(path, { flags: EPHEMERAL })])));
+
+    const sendWrite = async (batch = write) =>
+      this.#recordEpoch(await waits.measure("write", active.send(batch)));
+    this.#writers.push(sendWrite);
+
+    void sendWrite(batchOf([create(path, { flags: EPHEMERAL })]));
+    await untilDecided(waits);
 
     let pings = 0;
     this.#every(PING_EVERY_MS / PINGING_SESSIONS, () =>
@@ -118,7 +128,7 @@ export class Bystanders implements Disposable {
 
       isWriting = true;
       void waits.measure("read", active.send(read));
-      this.#recordEpoch(await waits.measure("write", active.send(write)));
+      await sendWrite();
       isWriting = false;
     });
     this.#every(NEWCOMER_EVERY_MS, () => this.#connectNewcomer(port, waits));
@@ -128,7 +138,7 @@ export class Bystanders implements Disposable {
   }
 
   #openSession(port: number): Session {
-    const options = { ports: [port], timeoutMs: SESSION_TIMEOUT_MS, losses: this.losses };
+    const options = { ports: [port], timeoutMs: BYSTANDER_TIMEOUT_MS, losses: this.losses };
     const session = new Session(options);
     this.#sessions.push(session);
     return session;
@@ -168,5 +178,12 @@ export class Bystanders implements Disposable {
       this.losses.disconnections++;
     }
     this.#newcomers.delete(newcomer);
+  }
+}
+
+async function untilDecided(waits: Waits): Promise<void> {
+  while (!waits.isDecided) {
+    await sleep(SAMPLE_EVERY_MS);
+    await waits.sample();
   }
 }

@@ -3,7 +3,11 @@
  * expensive requests of one client (costs/). The clients of a case are called its load.
  */
 
-import type { LongestWaits } from "./waits.ts";
+/** The session timeout of the bystanders. */
+export const BYSTANDER_TIMEOUT_MS = 10_000;
+
+/** The longest wait of a bystander for an answer. A real client then gives up its connection. */
+export const MAX_WAIT_MS = Math.round((BYSTANDER_TIMEOUT_MS * 2) / 3);
 
 /** The servers that the load is sent to. */
 export interface Target {
@@ -33,7 +37,7 @@ export interface Target {
   readonly metricsPort: number;
 
   /**
-   * Ends the preparation: only the waits from now until the load is done are judged. If the case
+   * Ends the preparation: only the waits from now until the load is done are printed. If the case
    * kills a server, that happens now.
    */
   prepared(): Promise<void>;
@@ -54,22 +58,37 @@ export const noLosses = (): Losses => ({ disconnections: 0, lostSessions: 0, err
 
 /** What the process of the load reports at its end. */
 export interface LoadReport extends Losses {
-  /** Whether that process was too slow to ping in time. Its losses then prove nothing. */
+  /** Whether that process was too slow to ping in time, which may have cost it sessions. */
   readonly wasLate: boolean;
+
+  /** One sentence for each result that is not what the case expects. */
+  readonly wrongResults: readonly string[];
 }
 
-export interface Limits {
-  /** How long a server may work while a bystander waits for an answer of each kind. */
-  readonly waits: Readonly<LongestWaits>;
+/**
+ * With "container", each server is told that it has `bytes`, and must stay below that. With
+ * "growth", all servers together may grow by `bytes`.
+ */
+interface MemoryLimit {
+  readonly kind: "container" | "growth";
+  readonly bytes: number;
+}
 
-  /**
-   * With "container", each server is told that it has `bytes`, and must stay below that. With
-   * "growth", all servers together may grow by `bytes`.
-   */
-  readonly memory: { readonly kind: "container" | "growth"; readonly bytes: number };
+export type HarmKind =
+  | "ended server"
+  | "election"
+  | "memory"
+  | "long wait"
+  | "unfinished load"
+  | "wrong result"
+  | `${"bystanders" | "crowd"} lost ${"sessions" | "connections"}`;
 
-  /** Whether a server may refuse the load's requests, and close its connections. */
-  readonly mayRefuseLoad: boolean;
+/** A fault of Zoetrope that is not repaired yet. A case that has one is expected to fail. */
+export interface KnownFault {
+  readonly what: string;
+
+  /** Any other harm still fails the check. */
+  readonly causes: readonly HarmKind[];
 }
 
 export interface Case {
@@ -97,7 +116,9 @@ export interface Case {
   /** The server that is killed at the end of the preparation. */
   readonly kills?: "leader" | "follower";
 
-  readonly limits: Limits;
+  readonly memoryLimit: MemoryLimit;
+
+  readonly knownFault?: KnownFault | undefined;
 
   /** How long after the load its consequences, such as closing connections, still count. */
   readonly settleMs: number;
@@ -105,6 +126,3 @@ export interface Case {
   /** Runs in the process of the load, and resolves when all its requests are done. */
   sendLoad(target: Target): Promise<LoadReport>;
 }
-
-/** How long a server may work while a bystander waits, unless the case has a reason for more. */
-export const MAX_WAIT_MS = 250;

@@ -16,12 +16,11 @@ import {
   setWatches2,
   sync,
 } from "../../harness/wire/raw-requests.ts";
-import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { ExistsResponse } from "../../src/common/protocol/records.ts";
 import { type Case, type LoadReport, noLosses, type Target } from "./case.ts";
-import { createMany, EPHEMERAL, MIB, range } from "./costs/cost.ts";
+import { createsOfMany, EPHEMERAL, MIB, range } from "./costs/cost.ts";
 import {
   type Background,
   type Crowd,
@@ -32,16 +31,12 @@ import {
   wakesClients,
 } from "./crowd.ts";
 import { type Batch, batchOf, Session } from "./session.ts";
-import { waitLimitsOf } from "./wait-limits.ts";
 
 const CONTAINER_BYTES = 512 * MIB;
 
-/** The times of ZooKeeper's sample configuration. The harness has shorter ones. */
-const USUAL_TIMES = ["tickTime=2000", "initLimit=10", "syncLimit=5"];
-
 const SESSION_TIMEOUT_MS = 30_000;
 
-/** The timeout of sessions that are meant to expire, which the check has to wait for. */
+/** Also for sessions that are meant to expire, because the check has to wait for that. */
 const SHORT_SESSION_TIMEOUT_MS = 10_000;
 
 /** During the preparation, only this many clients connect at the same time. */
@@ -77,15 +72,12 @@ export function caseOfCrowd(name: string, crowd: Crowd): Case {
     name,
     what: describeCrowd(crowd),
     servers: crowd.servers,
-    settings: [...USUAL_TIMES, ...(crowd.settings ?? [])],
+    settings: crowd.settings ?? [],
     ...(crowd.moment === "leader-fails" && { kills: "leader" }),
     ...(crowd.moment === "follower-fails" && { kills: "follower" }),
     ...(crowd.tls && { tls: true }),
-    limits: {
-      waits: waitLimitsOf(crowd),
-      memory: { kind: "container", bytes: CONTAINER_BYTES },
-      mayRefuseLoad: false,
-    },
+    memoryLimit: { kind: "container", bytes: CONTAINER_BYTES },
+    knownFault: crowd.knownFault,
     settleMs: 0,
     sendLoad: (target) => new CrowdLoad(crowd, target).run(),
   };
@@ -104,7 +96,7 @@ class CrowdLoad {
   /** The sessions of the crowd and of all others in this process. */
   readonly #sessions: Session[] = [];
 
-  /** Creates the watched nodes, and changes them. */
+  /** Creates the nodes, and changes the watched ones. */
   readonly #owner: Session;
 
   /** What all clients send in the same way. */
@@ -117,9 +109,10 @@ class CrowdLoad {
 
   constructor(crowd: Crowd, target: Target) {
     const { moment, operation, ephemerals = 0 } = crowd;
+    const hasShortSessions = crowd.hasShortSessions || operation.kind === "expire";
     this.#crowd = crowd;
     this.#target = target;
-    this.#timeoutMs = operation.kind === "expire" ? SHORT_SESSION_TIMEOUT_MS : SESSION_TIMEOUT_MS;
+    this.#timeoutMs = hasShortSessions ? SHORT_SESSION_TIMEOUT_MS : SESSION_TIMEOUT_MS;
     this.#tls = secureContextOf(target);
     this.#survivors = target.clientPorts.filter(
       (port) => !killsServer(moment) || port !== target.clientPort,
@@ -155,7 +148,8 @@ class CrowdLoad {
     if (wakesClients(moment)) await this.#changeWatchedNodes();
     await Promise.all(acting);
 
-    if (operation.kind === "expire") await this.#untilMembersAreGone();
+    if (operation.kind === "expire" || operation.kind === "close")
+      await this.#untilMembersAreGone();
     this.#isDone = true;
 
     // A client learns that its session is lost only when it has connected again.
@@ -164,7 +158,7 @@ class CrowdLoad {
     });
 
     const longestDelayMs = delays.max / 1e6;
-    return { ...this.#losses, wasLate: longestDelayMs > this.#timeoutMs / 3 };
+    return { ...this.#losses, wasLate: longestDelayMs > this.#timeoutMs / 3, wrongResults: [] };
   }
 
   #openSession(ports: readonly number[]): Session {
@@ -182,15 +176,13 @@ class CrowdLoad {
   async #createNodes(): Promise<void> {
     const { moment, operation, watches } = this.#crowd;
 
-    const client = await TcpClient.open({
-      port: this.#survivors[0]!,
-      tls: this.#tls,
-      timeOut: SESSION_TIMEOUT_MS,
-    });
-    await client.call([BUSY, WATCHED, MEMBERS, CREATED].map((path) => create(path)));
-    await client.call([create(VALUE, { data: this.#value() })]);
-    await createMany(client, LIST, operation.kind === "getChildren" ? (operation.size ?? 0) : 0);
-    await client.close();
+    const children = operation.kind === "getChildren" ? (operation.size ?? 0) : 0;
+    const requests = [
+      ...[BUSY, WATCHED, MEMBERS, CREATED].map((path) => create(path)),
+      create(VALUE, { data: this.#value() }),
+      ...createsOfMany(LIST, children),
+    ];
+    for (const request of requests) await this.#owner.send(batchOf([request]));
 
     if (watches) {
       const flags = moment === "session-end" ? EPHEMERAL : 0;
@@ -223,8 +215,13 @@ class CrowdLoad {
     return client;
   }
 
-  async #startBackground({ clients, kind, outstanding }: Background): Promise<void> {
+  async #startBackground({ clients, kind, outstanding, watchers = 0 }: Background): Promise<void> {
     const batch = batchOfRequests({ kind, outstanding, count: outstanding, size: 1 }, BUSY);
+
+    const watch = batchOf([setWatches2(0, [[], [], [], [], [BUSY]])]);
+    await inGroups(range(watchers), (index) =>
+      this.#openSession(rotated(this.#survivors, index)).send(watch),
+    );
 
     const sessions = await inGroups(range(clients), async (index) => {
       const session = this.#openSession(rotated(this.#survivors, index));

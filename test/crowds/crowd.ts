@@ -1,6 +1,7 @@
 /** The description of a crowd, and the generator that draws one from a seed. */
 
 import { Random } from "../../src/testing/random.ts";
+import type { KnownFault } from "./case.ts";
 
 /** What makes all clients act at the same time. */
 export const MOMENTS = {
@@ -51,6 +52,9 @@ export interface Background {
   readonly clients: number;
   readonly kind: "getData" | "setData";
   readonly outstanding: number;
+
+  /** The number of further clients, which have a recursive watch on the node that these use. */
+  readonly watchers?: number;
 }
 
 export interface Crowd {
@@ -70,6 +74,11 @@ export interface Crowd {
 
   /** Additional lines for zoo.cfg. */
   readonly settings?: readonly string[];
+
+  /** Whether the sessions have a timeout of 10 s instead of 30 s. */
+  readonly hasShortSessions?: boolean;
+
+  readonly knownFault?: KnownFault;
 }
 
 /** The largest value. It leaves room for the rest of a request in 1 MiB. */
@@ -208,6 +217,7 @@ export function describeCrowd(crowd: Crowd): string {
   if (background) {
     const { kind, outstanding } = background;
     parts.push(`while ${background.clients} others keep ${outstanding} ${kind} outstanding`);
+    if (background.watchers) parts.push(`for ${quantity(background.watchers, "watcher")}`);
   }
   return parts.join(", ");
 }

@@ -6,13 +6,10 @@
  * all its connections.
  */
 
-import { constants, setPriority } from "node:os";
 import { sleep } from "../../harness/processes/until.ts";
-import type { Target } from "./case.ts";
+import { type LoadReport, noLosses, type Target } from "./case.ts";
 import { findCase } from "./cases.ts";
 
-// The parent runs at the highest priority, which this process has inherited.
-setPriority(constants.priority.PRIORITY_NORMAL);
 process.on("disconnect", () => process.exit(1));
 
 const [name, targetJson] = process.argv.slice(2) as [string, string];
@@ -26,8 +23,13 @@ async function prepared(): Promise<void> {
   await sleep(100);
 }
 
+/** A load throws if it gets a result with which it cannot go on. */
+function reportOfFailure(error: unknown): LoadReport {
+  return { ...noLosses(), wasLate: false, wrongResults: [`The load has stopped. ${error}`] };
+}
+
 const ports = JSON.parse(targetJson) as Omit<Target, "prepared">;
-const report = await testCase.sendLoad({ ...ports, prepared });
+const report = await testCase.sendLoad({ ...ports, prepared }).catch(reportOfFailure);
 
 // The last wait of the bystanders ends before the connections close.
 await sleep(200);

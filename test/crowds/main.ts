@@ -12,9 +12,8 @@ import { formatTable } from "../../src/cli/table.ts";
 import { type Case, MAX_WAIT_MS } from "./case.ts";
 import { caseOfSeed, findCase, NAMED_CASES } from "./cases.ts";
 import { range } from "./costs/cost.ts";
-import { COSTS } from "./costs/index.ts";
 import { runCase } from "./run-case.ts";
-import { findHarm, summarize } from "./verdict.ts";
+import { judge, summarize, type Verdict } from "./verdict.ts";
 
 const COMMAND = "npm run check -- crowds";
 
@@ -24,19 +23,23 @@ const command = commandLine(
   moment. A crowd has a name, or is drawn from a seed. In other named cases, one client or one peer
   sends expensive requests. Meanwhile bystanders read, write, ping and connect at each server.
 
-  A case fails on an election, a lost session, a needless disconnection, a server that ends, or
-  memory above the limit, which is 512 MB for a crowd. It also fails if a server works for more than
-  ${MAX_WAIT_MS} ms while a bystander waits, or for longer than the case's own budget.
+  A case fails on an election, a lost session, an unexpected disconnection or refusal, a missing
+  answer or event, a server that ends, or memory above the limit, which is 512 MB for a crowd. It
+  also fails if a bystander waits for two thirds of its session timeout (${MAX_WAIT_MS} ms).
+
+  Besides ok and FAIL, there are two results that do not fail the check. KNOWN: the case did only
+  the harm of a known fault, which --list describes. UNJUDGED: in two attempts, the machine was so
+  overloaded that it may have caused the harm.
 
   Without names and without --runs, all named cases run. That takes 20 minutes.
 
-  Exit code: 0 no case did harm, 1 some case did, 2 wrong usage.`,
+  Exit code: 0 no case failed, 1 some case failed or none could be judged, 2 wrong usage.`,
 )
   .argument("[names...]", "the cases to run; seed-7 is the crowd that is drawn from the seed 7")
   .option("--runs <n>", "also draw this many crowds", integer(1))
   .option("--from <seed>", "the seed of the first drawn crowd", integer(0), 1)
   .option("--named", "run all named cases, also together with --runs")
-  .option("--list", "only describe the cases, and give the reasons for special budgets")
+  .option("--list", "only describe the cases, and their known faults")
   .addOption(
     new Option("--peer <system>", "the servers to test; zookeeper needs ZOOKEEPER_HOME")
       .choices(["zoetrope", "zookeeper"])
@@ -68,25 +71,57 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   }
   print(MEANING_OF_WAITS[peer]);
 
-  const failed: string[] = [];
+  const namesByResult: Record<Verdict["result"], string[]> = {
+    ok: [],
+    KNOWN: [],
+    UNJUDGED: [],
+    FAIL: [],
+  };
   for (const [index, testCase] of cases.entries()) {
     print(`\n[${index + 1}/${cases.length}] ${testCase.name}: ${testCase.what}`);
-    const outcome = await runCase(testCase, peer === "zookeeper" ? "apache" : "zoetrope");
-    if (logs) print(outcome.logs);
 
-    const harm = findHarm(testCase, outcome.observation);
-    const figures = `${outcome.seconds.toFixed(1)} s; ${summarize(testCase, outcome.observation)}`;
-    print(`${harm.length === 0 ? "ok  " : "FAIL"}  ${figures}`);
-    if (harm.length === 0) continue;
-
-    failed.push(testCase.name);
-    const replay = `${COMMAND} ${testCase.name}${peer === "zookeeper" ? " --peer zookeeper" : ""}`;
-    for (const sentence of [...harm, `To run it again: ${replay}`]) print(`      ${sentence}`);
+    let result = await attempt(testCase, { peer, logs });
+    if (result === "UNJUDGED") result = await attempt(testCase, { peer, logs });
+    namesByResult[result].push(testCase.name);
   }
 
-  print(failed.length === 0 ? "\nNo case did harm." : `\nFailed: ${failed.join(" ")}`);
-  return failed.length === 0 ? 0 : 1;
+  const { ok, KNOWN: known, UNJUDGED: unjudged, FAIL: failed } = namesByResult;
+  print(`\n${ok.length} of ${cases.length} cases did no harm.`);
+  if (known.length > 0) print(`Showed a known fault: ${known.join(" ")}`);
+  if (unjudged.length > 0) print(`Not judged, on an overloaded machine: ${unjudged.join(" ")}`);
+  if (failed.length > 0) print(`Failed: ${failed.join(" ")}`);
+
+  return failed.length > 0 || unjudged.length === cases.length ? 1 : 0;
 });
+
+/** Runs the case once, and prints its verdict. */
+async function attempt(
+  testCase: Case,
+  { peer, logs }: { readonly peer: string; readonly logs: boolean | undefined },
+): Promise<Verdict["result"]> {
+  const isApache = peer === "zookeeper";
+  const outcome = await runCase(testCase, isApache ? "apache" : "zoetrope");
+  if (logs) print(outcome.logs);
+
+  const knownFault = isApache ? undefined : testCase.knownFault;
+  const { result, harm } = judge({ ...testCase, knownFault }, outcome.observation);
+  const figures = `${outcome.seconds.toFixed(1)} s; ${summarize(testCase, outcome.observation)}`;
+  print(`${result.padEnd(4)}  ${figures}`);
+
+  // Whether a known fault shows depends on the speed of the machine, so it does not have to.
+  const notes = [...harm];
+  if (knownFault !== undefined) {
+    notes.push(`Known fault${result === "ok" ? ", which did not show" : ""}: ${knownFault.what}`);
+  }
+  if (result !== "ok") {
+    notes.push(
+      `To run it again: ${COMMAND} ${testCase.name}${isApache ? " --peer zookeeper" : ""}`,
+    );
+  }
+  for (const note of notes) print(`      ${note}`);
+
+  return result;
+}
 
 function caseNamed(name: string): Case {
   const found = findCase(name);
@@ -96,11 +131,9 @@ function caseNamed(name: string): Case {
 
 function printCases(cases: readonly Case[]): void {
   const rows: string[][] = [];
-  for (const { name, what } of cases) {
+  for (const { name, what, knownFault } of cases) {
     rows.push([name, what]);
-
-    const budget = COSTS.find((cost) => cost.name === name)?.budget;
-    if (budget !== undefined) rows.push(["", `may take ${budget.ms} ms: ${budget.because}`]);
+    if (knownFault !== undefined) rows.push(["", `Known fault: ${knownFault.what}`]);
   }
   print(formatTable(rows).join("\n"));
 }

@@ -90,6 +90,19 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     ephemerals: 1,
     operation: { kind: "getChildren", count: 1, outstanding: 1, size: 1000, watch: true },
   },
+  "follower-fails-beside-events": {
+    servers: 3,
+    clients: 4000,
+    moment: "follower-fails",
+    ephemerals: 1,
+    hasShortSessions: true,
+    operation: { kind: "nothing" },
+    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 2000 },
+    knownFault: {
+      what: "A server that keeps sending watch events admits returning clients too slowly.",
+      causes: ["crowd lost sessions", "long wait"],
+    },
+  },
   "busy-reads": {
     ...ONE_CLIENT,
     operation: { kind: "getData", count: 1_000_000, outstanding: 10_000, size: 1 },

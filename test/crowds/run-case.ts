@@ -1,21 +1,25 @@
 /** Runs one case of the check `crowds` on real servers, and observes what it does to them. */
 
-import { constants, setPriority } from "node:os";
 import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
+import { CpuAdjustedClock } from "../../harness/processes/cpu-adjusted-clock.ts";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { sleep } from "../../harness/processes/until.ts";
-import { Bystanders, type MeasuredWaits } from "./bystanders.ts";
+import { Bystanders } from "./bystanders.ts";
 import type { Case, LoadReport, Target } from "./case.ts";
+import { CaseClock } from "./case-clock.ts";
 import { SecurePorts } from "./secure-ports.ts";
 import { cpuClockOf, MemoryMonitor, startServers } from "./servers.ts";
 import type { Observation } from "./verdict.ts";
+import type { LongestWaits } from "./waits.ts";
 
 const LOAD_PROCESS = fileURLToPath(new URL("./load-process.js", import.meta.url));
-const LOAD_TIMEOUT_MS = 120_000;
+
+/** Ends a load that waits for something that never comes. The longest loads take about a minute. */
+const LOAD_TIMEOUT_MS = 300_000;
 
 export interface Outcome {
   readonly observation: Observation;
@@ -32,14 +36,7 @@ export async function runCase(testCase: Case, kind: ServerKind): Promise<Outcome
   using secure = testCase.tls ? await SecurePorts.reserve(testCase.servers) : null;
   await using ensemble = await startServers(testCase, kind, { adminPort, metricsPort }, secure);
 
-  // The bystanders need little CPU, but should not be delayed by busy processes. The servers have
-  // been started before, because they would inherit the priority.
-  trySetPriority(constants.priority.PRIORITY_HIGHEST);
-  try {
-    return await observe(testCase, ensemble, { adminPort, metricsPort }, secure);
-  } finally {
-    trySetPriority(constants.priority.PRIORITY_NORMAL);
-  }
+  return await observe(testCase, ensemble, { adminPort, metricsPort }, secure);
 }
 
 async function observe(
@@ -55,11 +52,14 @@ async function observe(
   const loaded = kills === "leader" ? leader : (follower ?? leader);
   const victim = kills === undefined ? null : loaded;
 
+  const pids = [process.pid, ...ensemble.pids];
+  using clock = new CaseClock(new CpuAdjustedClock(() => pids).nowMs);
   using memory = new MemoryMonitor(ensemble.pids);
   using bystanders = await Bystanders.start(
     voters
       .filter((server) => server !== victim)
       .map((server) => ({ port: server.clientPort, cpuMs: cpuClockOf(server) })),
+    clock,
   );
 
   const portOf = ({ id, clientPort }: ServerProcess) => secure?.portOf(id) ?? clientPort;
@@ -72,6 +72,11 @@ async function observe(
     quorumPort: leader.ports.quorum,
     observerPid: observer === undefined ? null : ensemble.server(observer).pid,
   });
+
+  if (loadProcess.pid !== undefined) pids.push(loadProcess.pid);
+  const watchdog = setInterval(() => {
+    if (clock.nowMs > LOAD_TIMEOUT_MS) loadProcess.kill("SIGKILL");
+  }, 1000).unref();
 
   // Clients would try to return to a server that has ended until the time is over.
   const endedServers: number[] = [];
@@ -86,7 +91,7 @@ async function observe(
   let startedMs = performance.now();
   let hasPreparation = false;
   let load: LoadReport | null = null;
-  let waitsUntilReport: MeasuredWaits | null = null;
+  let waitsUntilReport: LongestWaits | null = null;
   for await (const message of loadProcess.getEachMessage()) {
     if (message === "prepared") {
       hasPreparation = true;
@@ -96,19 +101,21 @@ async function observe(
       await victim?.kill();
     } else {
       load = message as LoadReport;
-      waitsUntilReport = bystanders.measuredWaits();
+      waitsUntilReport = bystanders.longestWaits();
     }
   }
+  clearInterval(watchdog);
   const seconds = (performance.now() - startedMs) / 1000;
 
-  // A case with a preparation is judged from then until its report. For the others, the waits while
-  // the server cleans up after the load count too.
   await sleep(testCase.settleMs);
-  const waits = (hasPreparation ? waitsUntilReport : null) ?? bystanders.measuredWaits();
+  const overdue = await bystanders.finish();
 
+  // The figures of a case with a preparation are from then until its report. For the others, they
+  // include the time in which the server cleans up after the load.
   const observation = {
-    longestWaits: waits.longest,
-    unanswered: waits.unanswered,
+    longestWaits: (hasPreparation ? waitsUntilReport : null) ?? bystanders.longestWaits(),
+    overdue,
+    wasStarved: clock.wasStarved,
     bystanders: structuredClone(bystanders.losses),
     load,
     elections: bystanders.elections,
@@ -122,16 +129,6 @@ function startLoad({ name }: Case, target: Omit<Target, "prepared">) {
   return execaNode(LOAD_PROCESS, [name, JSON.stringify(target)], {
     ipc: true,
     stdio: "inherit",
-    timeout: LOAD_TIMEOUT_MS,
-    killSignal: "SIGKILL",
     reject: false,
   });
-}
-
-function trySetPriority(priority: number): void {
-  try {
-    setPriority(priority);
-  } catch {
-    // Only root may raise the priority. The check also works without it.
-  }
 }

@@ -25,6 +25,9 @@ import type { ServerMemory } from "./verdict.ts";
  */
 const SETTINGS = ["maxClientCnxns=0", "forceSync=no"];
 
+/** The times of ZooKeeper's sample configuration. The harness has shorter ones. */
+const USUAL_TIMES = ["tickTime=2000", "initLimit=10", "syncLimit=5"];
+
 /** In a small container, Node's heap is half of the memory, and this for the young generation. */
 const YOUNG_GENERATION_MIB = 3;
 
@@ -41,14 +44,14 @@ export function startServers(
   httpPorts: HttpPorts,
   securePorts: SecurePorts | null,
 ): Promise<Ensemble> {
-  const { servers, observer, http, settings, limits } = testCase;
-  const isInContainer = limits.memory.kind === "container";
+  const { servers, observer, http, settings, memoryLimit } = testCase;
+  const isInContainer = memoryLimit.kind === "container";
 
   return startEnsemble({
     servers,
     kind,
     observers: observer === undefined ? [] : [observer],
-    settings: [...SETTINGS, ...(http ? httpSettings(httpPorts) : []), ...settings],
+    settings: [...SETTINGS, ...USUAL_TIMES, ...(http ? httpSettings(httpPorts) : []), ...settings],
     ownSettings: ({ id }) => securePorts?.settingsOf(id) ?? [],
     ...(isInContainer && { launcher: containerLauncher(kind, testCase) }),
   });
@@ -69,8 +72,8 @@ function httpSettings({ adminPort, metricsPort }: HttpPorts): string[] {
  * A real container needs privileges. So the server is only told of the limit, and chooses its heap
  * and its budgets as it would in a container. The oracle then compares its peak with the limit.
  */
-function containerLauncher(kind: ServerKind, { limits, settings }: Case): Launcher {
-  const { bytes } = limits.memory;
+function containerLauncher(kind: ServerKind, { memoryLimit, settings }: Case): Launcher {
+  const { bytes } = memoryLimit;
 
   if (kind === "apache") {
     // Apache ZooKeeper reads jute.maxbuffer only from a system property.

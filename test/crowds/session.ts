@@ -6,9 +6,10 @@
 import type { SecureContext } from "node:tls";
 import { sleep } from "../../harness/processes/until.ts";
 import { type Reply, request } from "../../harness/wire/raw-client.ts";
-import type { RawRequest } from "../../harness/wire/raw-requests.ts";
+import { closeSession, type RawRequest } from "../../harness/wire/raw-requests.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import type { Losses } from "./case.ts";
+import { replyError } from "./reply-error.ts";
 
 /** The Java client waits for a random time of up to a second before it tries the next server. */
 const MAX_RETRY_DELAY_MS = 1000;
@@ -17,6 +18,7 @@ const MAX_RETRY_DELAY_MS = 1000;
 export interface Batch {
   readonly bytes: Buffer;
   readonly count: number;
+  readonly opCodes: readonly number[];
 
   /** An error code that is a normal answer to these requests. */
   readonly expectedError: number;
@@ -24,8 +26,11 @@ export interface Batch {
 
 export function batchOf(requests: readonly RawRequest[], expectedError = 0): Batch {
   const frames = requests.map(([type, write], index) => request(index + 1, type, write));
-  return { bytes: Buffer.concat(frames), count: requests.length, expectedError };
+  const opCodes = requests.map(([opCode]) => opCode);
+  return { bytes: Buffer.concat(frames), count: requests.length, opCodes, expectedError };
 }
+
+const CLOSE = batchOf([closeSession]);
 
 interface SessionOptions {
   /** The client ports, in the order in which they are tried. */
@@ -67,6 +72,7 @@ export class Session {
 
   #credentials: { readonly sessionId: bigint; readonly passwd: Buffer | null } | null = null;
   #attempts = 0;
+  #isClosing = false;
   #hasEnded = false;
   #expectsDisconnection = false;
 
@@ -105,7 +111,7 @@ export class Session {
 
   /** Resolves when the ping is answered, or when there is no connection. */
   async ping(): Promise<void> {
-    if (this.#client === null) return;
+    if (this.#client === null || this.#isClosing) return;
 
     this.#client.ping();
     await new Promise<void>((resolve) => this.#pendingPings.push(resolve));
@@ -138,8 +144,8 @@ export class Session {
 
   /** Ends the session with a request. */
   async close(): Promise<void> {
-    await this.#connected;
-    await this.#client?.close();
+    this.#isClosing = true;
+    await this.send(CLOSE);
     this.abandon();
   }
 
@@ -192,8 +198,9 @@ export class Session {
     if (pending === undefined) return;
 
     const { errors } = this.#options.losses;
-    const isUnexpected = reply.err !== 0 && reply.err !== pending.batch.expectedError;
-    if (isUnexpected) errors[reply.err] = (errors[reply.err] ?? 0) + 1;
+    const { opCodes, expectedError } = pending.batch;
+    const error = replyError(opCodes.at(-pending.unanswered), reply);
+    if (error !== 0 && error !== expectedError) errors[error] = (errors[error] ?? 0) + 1;
     this.lastZxid = Math.max(this.lastZxid, reply.zxid);
 
     pending.unanswered--;

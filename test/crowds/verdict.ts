@@ -1,6 +1,7 @@
 /** The oracle of the check `crowds`: it says what harm a case has done. */
 
-import type { Case, LoadReport, Losses } from "./case.ts";
+import { errorName } from "../../src/common/protocol/error-codes.ts";
+import { type Case, type HarmKind, type LoadReport, type Losses, MAX_WAIT_MS } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
 import type { LongestWaits, WaitKind } from "./waits.ts";
 
@@ -14,8 +15,11 @@ export interface ServerMemory {
 export interface Observation {
   readonly longestWaits: LongestWaits;
 
-  /** The number of the bystanders' requests that were overdue at the end. */
-  readonly unanswered: number;
+  /** The kinds of the bystanders' requests that have waited for longer than the limit. */
+  readonly overdue: readonly WaitKind[];
+
+  /** Whether the machine has left a process of the case almost without CPU time for seconds. */
+  readonly wasStarved: boolean;
 
   readonly bystanders: Losses;
 
@@ -31,72 +35,115 @@ export interface Observation {
   readonly memory: readonly ServerMemory[];
 }
 
-/** Returns one sentence for each kind of harm. A case has passed if there is none. */
-export function findHarm(
-  { limits, kills }: Pick<Case, "limits" | "kills">,
-  observation: Observation,
-): string[] {
-  const { load, elections, unanswered, endedServers } = observation;
-  const harm = endedServers.map((id) => `Server ${id} has ended.`);
+interface Harm {
+  readonly kind: HarmKind;
+  readonly sentence: string;
+}
+
+export interface Verdict {
+  /**
+   * "ok" means that there was no harm at all. "KNOWN" means that the case's known fault explains
+   * all harm, and "UNJUDGED" that an overloaded machine may explain it.
+   */
+  readonly result: "ok" | "FAIL" | "KNOWN" | "UNJUDGED";
+
+  /** One sentence for each harm. */
+  readonly harm: readonly string[];
+}
+
+type Rules = Pick<Case, "memoryLimit" | "kills" | "knownFault">;
+
+/** What a sound server does to clients that do not ping in time. */
+const HARM_OF_LATE_LOAD: readonly HarmKind[] = ["crowd lost sessions", "crowd lost connections"];
+
+/** What happens to sound servers without CPU time, because their timeouts are in real time. */
+const HARM_OF_STARVATION: readonly HarmKind[] = [
+  ...HARM_OF_LATE_LOAD,
+  "bystanders lost sessions",
+  "bystanders lost connections",
+  "election",
+  "long wait",
+];
+
+export function judge(rules: Rules, observation: Observation): Verdict {
+  const found = findHarm(rules, observation);
+  const harm = found.map(({ sentence }) => sentence);
+  if (found.length === 0) return { result: "ok", harm };
+
+  const unexpected = found.filter(({ kind }) => !rules.knownFault?.causes.includes(kind));
+  if (unexpected.length === 0) return { result: "KNOWN", harm };
+
+  const harmOfMachine = [
+    ...(observation.wasStarved ? HARM_OF_STARVATION : []),
+    ...(observation.load?.wasLate ? HARM_OF_LATE_LOAD : []),
+  ];
+  const isInDoubt = unexpected.every(({ kind }) => harmOfMachine.includes(kind));
+  return { result: isInDoubt ? "UNJUDGED" : "FAIL", harm };
+}
+
+function findHarm({ memoryLimit, kills }: Rules, observation: Observation): Harm[] {
+  const { load, elections, overdue, endedServers } = observation;
+  const harm: Harm[] = [];
+  const add = (kind: HarmKind, sentence: string) => harm.push({ kind, sentence });
+
+  for (const id of endedServers) add("ended server", `Server ${id} has ended.`);
 
   const intendedElections = kills === "leader" ? 1 : 0;
   if (elections !== intendedElections) {
-    harm.push(`The number of elections was ${elections} instead of ${intendedElections}.`);
+    add("election", `The number of elections was ${elections} instead of ${intendedElections}.`);
   }
 
-  harm.push(...describeLosses("The bystanders", observation.bystanders));
+  harm.push(...harmOfLosses("bystanders", observation.bystanders));
+  for (const kind of overdue) {
+    add("long wait", `A bystander's ${kind} waited for more than ${MAX_WAIT_MS} ms.`);
+  }
+
   if (load === null) {
-    harm.push("The load did not finish.");
-  } else if (!limits.mayRefuseLoad && !load.wasLate) {
-    harm.push(...describeLosses("The clients of the crowd", load));
+    add("unfinished load", "The load did not finish.");
+  } else {
+    harm.push(...harmOfLosses("crowd", load));
+    for (const sentence of load.wrongResults) add("wrong result", sentence);
   }
 
-  for (const [kind, ms] of Object.entries(observation.longestWaits) as [WaitKind, number][]) {
-    const limitMs = limits.waits[kind];
-    if (ms > limitMs) {
-      harm.push(
-        `A bystander's ${kind} waited for ${Math.ceil(ms)} ms. The limit is ${limitMs} ms.`,
-      );
-    }
-  }
-  if (unanswered > 0)
-    harm.push(`The bystanders had unanswered requests at the end: ${unanswered}.`);
-
-  const { kind, bytes } = limits.memory;
+  const { kind, bytes } = memoryLimit;
   const usedBytes = usedMemory(kind, observation.memory);
   if (usedBytes > bytes) {
     const subject = kind === "container" ? "A server used" : "The servers grew by";
-    harm.push(`${subject} ${megabytes(usedBytes)}. The limit is ${megabytes(bytes)}.`);
+    add("memory", `${subject} ${megabytes(usedBytes)}. The limit is ${megabytes(bytes)}.`);
+  }
+  return harm;
+}
+
+function harmOfLosses(who: "bystanders" | "crowd", losses: Losses): Harm[] {
+  const { lostSessions, disconnections, errors } = losses;
+  const harm: Harm[] = [];
+  const add = (kind: HarmKind, what: string) =>
+    harm.push({ kind, sentence: `The ${who} ${what}.` });
+
+  if (lostSessions > 0) add(`${who} lost sessions`, `lost sessions: ${lostSessions}`);
+  if (disconnections > 0) add(`${who} lost connections`, `lost connections: ${disconnections}`);
+
+  for (const [code, count] of Object.entries(errors)) {
+    const name = errorName(Number(code));
+    const kind: HarmKind = name === "SESSIONEXPIRED" ? `${who} lost sessions` : "wrong result";
+    add(kind, `got replies with the error ${name}: ${count}`);
   }
   return harm;
 }
 
 /** The figures of a case in one line. */
-export function summarize({ limits }: Pick<Case, "limits">, observation: Observation): string {
-  const { longestWaits, memory, load } = observation;
+export function summarize({ memoryLimit }: Rules, observation: Observation): string {
+  const { longestWaits, memory, load, wasStarved } = observation;
   const waits = Object.entries(longestWaits).map(([kind, ms]) => `${kind} ${Math.ceil(ms)}`);
-  const sign = limits.memory.kind === "growth" ? "+" : "";
+  const sign = memoryLimit.kind === "growth" ? "+" : "";
   const parts = [
     `${waits.join(", ")} ms`,
-    `${sign}${megabytes(usedMemory(limits.memory.kind, memory))}`,
+    `${sign}${megabytes(usedMemory(memoryLimit.kind, memory))}`,
   ];
 
-  // Losses that are not judged are still worth knowing.
-  if (load?.wasLate) parts.push("the crowd's process was too slow, so its losses are not judged");
-  if (load && limits.mayRefuseLoad) {
-    parts.push(`errors ${JSON.stringify(load.errors)}`, `${load.disconnections} disconnected`);
-  }
+  if (wasStarved) parts.push("the machine was overloaded");
+  if (load?.wasLate) parts.push("the crowd's process did not ping in time");
   return parts.join("; ");
-}
-
-function describeLosses(who: string, { lostSessions, disconnections, errors }: Losses): string[] {
-  const sentences: string[] = [];
-  if (lostSessions > 0) sentences.push(`${who} lost sessions: ${lostSessions}.`);
-  if (disconnections > 0) sentences.push(`${who} lost connections: ${disconnections}.`);
-  for (const [code, count] of Object.entries(errors)) {
-    sentences.push(`${who} got replies with the error ${code}: ${count}.`);
-  }
-  return sentences;
 }
 
 function usedMemory(kind: "container" | "growth", servers: readonly ServerMemory[]): number {

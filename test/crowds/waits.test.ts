@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { MAX_WAIT_MS } from "./case.ts";
 import { Waits } from "./waits.ts";
 
 beforeEach(() => {
@@ -10,7 +11,10 @@ afterEach(() => {
 
 test("a wait is the CPU time that the server has used since the request", async () => {
   let cpuMs = 1000;
-  const waits = new Waits(() => cpuMs);
+  const waits = new Waits(
+    () => cpuMs,
+    () => 0,
+  );
   void waits.measure("read", new Promise(() => {}));
 
   cpuMs += 300;
@@ -22,7 +26,10 @@ test("a wait is the CPU time that the server has used since the request", async 
 
 test("an answer that this process handles late is not the server's fault", async () => {
   let cpuMs = 0;
-  const waits = new Waits(() => cpuMs);
+  const waits = new Waits(
+    () => cpuMs,
+    () => 0,
+  );
   void waits.measure("read", new Promise(setImmediate));
 
   cpuMs += 300;
@@ -30,4 +37,22 @@ test("an answer that this process handles late is not the server's fault", async
   await waits.sample();
 
   expect(waits.longest.read).toBe(0);
+});
+
+test("a request becomes overdue by the clock of the case, even if the server is idle", async () => {
+  let caseMs = 0;
+  const waits = new Waits(
+    () => 0,
+    () => caseMs,
+  );
+  void waits.measure("write", new Promise(() => {}));
+
+  caseMs = MAX_WAIT_MS;
+  vi.advanceTimersByTime(10 * MAX_WAIT_MS);
+  await waits.sample();
+  expect([...waits.overdue]).toEqual([]);
+
+  caseMs++;
+  await waits.sample();
+  expect([...waits.overdue]).toEqual(["write"]);
 });

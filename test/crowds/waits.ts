@@ -1,4 +1,9 @@
-/** Measures how long one server works while requests wait for it. */
+/**
+ * Measures how long requests wait for one server. The limit applies to the clock of the case, which
+ * also runs while a server hangs. The printed figures are the server's CPU time, which is finer.
+ */
+
+import { MAX_WAIT_MS } from "./case.ts";
 
 export type WaitKind = "read" | "write" | "ping" | "connect";
 
@@ -7,10 +12,11 @@ export type LongestWaits = Record<WaitKind, number>;
 
 export const noWaits = (): LongestWaits => ({ read: 0, write: 0, ping: 0, connect: 0 });
 
-/** A reading of both clocks. */
+/** A reading of all clocks. */
 interface Instant {
   readonly cpuMs: number;
   readonly realMs: number;
+  readonly caseMs: number;
 }
 
 /**
@@ -21,12 +27,22 @@ interface Instant {
 export class Waits {
   longest = noWaits();
 
+  /** The kinds of requests that have waited for longer than the limit. */
+  readonly overdue = new Set<WaitKind>();
+
   readonly #cpuMs: () => number;
+  readonly #caseMs: () => number;
   readonly #open = new Set<{ readonly kind: WaitKind; since: Instant }>();
 
-  /** `cpuMs` reads the CPU time of the server. */
-  constructor(cpuMs: () => number) {
+  /** `cpuMs` reads the CPU time of the server, and `caseMs` the clock of the case. */
+  constructor(cpuMs: () => number, caseMs: () => number) {
     this.#cpuMs = cpuMs;
+    this.#caseMs = caseMs;
+  }
+
+  /** Whether all requests are answered, or one has waited for too long. */
+  get isDecided(): boolean {
+    return this.#open.size === 0 || this.overdue.size > 0;
   }
 
   /** Measures the wait for the answer to a request that has just been sent. */
@@ -47,6 +63,7 @@ export class Waits {
     for (const { kind, since } of this.#open) {
       const waitedMs = Math.min(now.cpuMs - since.cpuMs, now.realMs - since.realMs);
       this.longest[kind] = Math.max(this.longest[kind], waitedMs);
+      if (now.caseMs - since.caseMs > MAX_WAIT_MS) this.overdue.add(kind);
     }
   }
 
@@ -56,14 +73,7 @@ export class Waits {
     for (const wait of this.#open) wait.since = now;
   }
 
-  /** The number of requests that have been open for longer than this real time. */
-  countOlderThan(realMs: number): number {
-    const limitMs = performance.now() - realMs;
-    const requests = [...this.#open].filter(({ kind }) => kind !== "connect");
-    return requests.filter(({ since }) => since.realMs < limitMs).length;
-  }
-
   #now(): Instant {
-    return { cpuMs: this.#cpuMs(), realMs: performance.now() };
+    return { cpuMs: this.#cpuMs(), realMs: performance.now(), caseMs: this.#caseMs() };
   }
 }

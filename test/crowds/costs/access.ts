@@ -1,6 +1,6 @@
 /**
  * Cases of the check `crowds`, which tests that one client's expensive requests do not
- * delay others. These cases make access control expensive, with many or long identities and ACL
+ * harm others. These cases make access control expensive, with many or long identities and ACL
  * entries.
  */
 
@@ -36,17 +36,24 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "identities",
     what: "adds 60,000 identities to one connection",
+
+    // The connection reaches zoetrope.maxIdentities.
+    expects: { OK: 256, AUTHFAILED: 1, disconnections: 1 },
     async sendRequests(_, open) {
       await authenticate(await open(), 60_000);
     },
   },
   {
     name: "long-identities",
-    what: "has 250 identities of 1 MB and writes through a follower",
+    what: "tries to add 250 identities of 1 MB, and to write through a follower",
     servers: 3,
+
+    // The first identity is already too long.
+    expects: { OK: 0, AUTHFAILED: 1, disconnections: 1 },
     async sendRequests(_, open) {
       const client = await open();
       for (const i of range(250)) {
+        if (client.closed) return;
         await client.call([auth("digest", `${i}${"x".repeat(ALMOST_MIB)}:secret`)]);
       }
       await client.call([create("/a")]);
@@ -72,6 +79,7 @@ export const ACCESS: readonly Cost[] = [
     what: "has 5,000 identities, which the operator allows, and writes through a follower",
     servers: 3,
     settings: ["zoetrope.maxIdentities=10000"],
+    expects: { NODEEXISTS: 19 },
     async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 5000);
@@ -140,7 +148,6 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "long-acl-writes",
     what: "pipelines ACLs with 8,000 explicit entries",
-    budget: { ms: 200, because: "one such write takes up to 50 ms, and cannot be interrupted" },
     async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a")]);
@@ -154,7 +161,6 @@ export const ACCESS: readonly Cost[] = [
     name: "short-multis-with-acls",
     what: "pipelines multis of less than 4 KB with 170 IPv6 entries each through a follower",
     servers: 3,
-    budget: { ms: 300, because: "40 of these multis may be under way, as for other long writes" },
     async sendRequests(_, open) {
       const acl = (i: number) => [
         ...OPEN,
@@ -190,6 +196,9 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "acl-entries",
     what: "makes nodes with 20,000 ACL entries each, and reads them with 250 identities",
+
+    // No identity matches, so the server has to consider all of them.
+    expects: { NOAUTH: 1000 + 100 },
     async sendRequests(_, open) {
       const client = await open();
       const acl = (node: number) =>
@@ -210,6 +219,9 @@ export const ACCESS: readonly Cost[] = [
   {
     name: "acl-checks",
     what: "has 250 identities and reads nodes with 16 ACL entries 20,000 times in one request",
+
+    // No entry matches, so the server has to consider all of them.
+    expects: { NOAUTH: 2 },
     async sendRequests(_, open) {
       const client = await open();
       await authenticate(client, 250);

@@ -1,8 +1,9 @@
 /**
  * Cases of the check `crowds`, which tests that one client's expensive requests do not
- * delay others. In these cases a client or a peer misuses its connections: it sends too slowly,
+ * harm others. In these cases a client or a peer misuses its connections: it sends too slowly,
  * floods a port, or does not read.
  */
+import { once } from "node:events";
 import { connect } from "node:net";
 import { sleep } from "../../../harness/processes/until.ts";
 import { bytesOf, create, exists, setData } from "../../../harness/wire/raw-requests.ts";
@@ -40,17 +41,17 @@ const questionWith = (config: string): Buffer =>
 const question = questionWith("");
 
 /**
- * Sends `first`, and then repeats `bytes` for 12 s or until the server closes the connection. Reads
- * nothing.
+ * Sends `first`, and then repeats `bytes` without reading. The server must accept the connection,
+ * and must close it: otherwise the load does not finish.
  */
 async function flood(port: number, bytes: Buffer, first = introduction): Promise<void> {
   const socket = connect({ host: "127.0.0.1", port });
+  await once(socket, "connect");
   socket.on("error", () => {});
   socket.pause();
   socket.write(first);
 
-  const endMs = performance.now() + 12_000;
-  while (performance.now() < endMs && !socket.destroyed) {
+  while (!socket.destroyed) {
     if (socket.writableNeedDrain) {
       await sleep(1);
     } else {
@@ -58,26 +59,27 @@ async function flood(port: number, bytes: Buffer, first = introduction): Promise
     }
     await sleep(0);
   }
-  socket.destroy();
 }
 
 export const CONNECTIONS: readonly Cost[] = [
   {
     name: "first-frames",
     what: "1,500 connections send a first frame that never ends, a byte a second",
-    async sendRequests({ clientPort }) {
+    expects: { disconnections: 1500 },
+    async sendRequests({ clientPort }, _, tally) {
       const sockets = range(1500).map(() => connect({ host: "127.0.0.1", port: clientPort }));
       for (const socket of sockets) {
-        socket.on("error", () => {});
+        socket.on("error", () => {}).resume();
+        socket.on("connect", () => socket.on("close", () => tally.add("disconnections")));
+
         // The length of a frame of 1,023 bytes.
         socket.write(Buffer.from([0, 0, 0x03, 0xff]));
       }
 
-      for (let second = 0; second < 13; second++) {
-        await sleep(1000);
+      while (sockets.some((socket) => !socket.destroyed)) {
         for (const socket of sockets) if (!socket.destroyed) socket.write(Buffer.alloc(1));
+        await sleep(1000);
       }
-      for (const socket of sockets) socket.destroy();
     },
   },
   {
@@ -85,10 +87,7 @@ export const CONNECTIONS: readonly Cost[] = [
     what:
       "opens 10,000 sessions with a watch each, and its process ends, " +
       "so that all sockets close at once",
-    budget: {
-      ms: 500,
-      because: "the kernel reports sockets in order, and it and Node need some 30 µs to close each",
-    },
+    expects: { NONODE: 10_000 },
     async sendRequests(_, open) {
       for (const _ of range(100)) {
         await Promise.all(range(100).map(async () => (await open()).call([exists("/none", true)])));
@@ -97,21 +96,21 @@ export const CONNECTIONS: readonly Cost[] = [
   },
   {
     name: "election-port",
-    what: "asks on the election port for 12 s and reads no answer",
+    what: "asks on the election port and reads no answer",
     servers: 3,
     sendRequests: ({ electionPort }) =>
       flood(electionPort, Buffer.concat(Array(1000).fill(question))),
   },
   {
     name: "election-garbage",
-    what: "sends messages of one byte on the election port for 12 s",
+    what: "sends messages of one byte on the election port",
     servers: 3,
     sendRequests: ({ electionPort }) =>
       flood(electionPort, Buffer.alloc(500_000, Buffer.from([0, 0, 0, 1, 0]))),
   },
   {
     name: "election-lists",
-    what: "sends configurations of 500 KB on the election port for 12 s",
+    what: "sends configurations of 500 KB on the election port",
     servers: 3,
     sendRequests({ electionPort }) {
       const list = range(17_000)
@@ -133,7 +132,7 @@ export const CONNECTIONS: readonly Cost[] = [
   },
   {
     name: "quorum-pings",
-    what: "sends pings on the quorum port for 12 s without introducing itself",
+    what: "sends pings on the quorum port without introducing itself",
     servers: 3,
     sendRequests({ quorumPort }) {
       const ping = bytesOf((writer) => writeQuorumPacket(writer, PacketType.PING, 0, null, null));

@@ -2,9 +2,11 @@
  * The shape of a cost, and helpers that several costs use. A cost is a case of the check `crowds`
  * in which one client or one peer makes a server work hard with valid requests.
  */
-import { create, multi } from "../../../harness/wire/raw-requests.ts";
+import { create, multi, type RawRequest } from "../../../harness/wire/raw-requests.ts";
 import type { TcpClient } from "../../../harness/wire/tcp-client.ts";
 import type { Target } from "../case.ts";
+import type { Expected, Tally } from "../tally.ts";
+import type { CountingClient } from "./counting-client.ts";
 
 export interface Cost {
   /** Selects the case on the command line. */
@@ -14,10 +16,13 @@ export interface Cost {
   readonly what: string;
 
   /**
-   * How long the server may work while another client waits, and why, if the usual limit of 100 ms
-   * is too short.
+   * The refusals, watch events and disconnections that the load must get from Zoetrope. Default:
+   * none. A case that expects a disconnection also says what is answered before it.
    */
-  readonly budget?: { readonly ms: number; readonly because: string };
+  readonly expects?: Expected;
+
+  /** Default: 30 s. */
+  readonly sessionTimeoutMs?: number;
 
   /** The size of the ensemble. Default: one standalone server. */
   readonly servers?: number;
@@ -33,9 +38,11 @@ export interface Cost {
 
   /**
    * Sends the requests, and resolves when all have been answered or rejected. `open` creates a
-   * session; its connection is closed after the case.
+   * session; its connection is closed after the case. What a session gets is added to `tally`.
+   *
+   * @throws Error if a result that is not counted is wrong
    */
-  sendRequests(target: Target, open: () => Promise<TcpClient>): Promise<void>;
+  sendRequests(target: Target, open: () => Promise<CountingClient>, tally: Tally): Promise<void>;
 }
 
 export const MIB = 2 ** 20;
@@ -64,12 +71,17 @@ export async function createMany(
   count: number,
   flags = 0,
 ): Promise<void> {
-  await client.call([create(parent)]);
+  for (const request of createsOfMany(parent, count, flags)) await client.call([request]);
+}
+
+/** The requests of `createMany`. */
+export function* createsOfMany(parent: string, count: number, flags = 0): Generator<RawRequest> {
+  yield create(parent);
 
   for (let from = 0; from < count; from += CREATES_OF_MULTI) {
     const names = range(Math.min(CREATES_OF_MULTI, count - from)).map(
       (at) => `${parent}/${from + at}`,
     );
-    await client.call([multi(names.map((path) => create(path, { flags })))]);
+    yield multi(names.map((path) => create(path, { flags })));
   }
 }

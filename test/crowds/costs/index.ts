@@ -3,11 +3,13 @@
  * cost is sent by one client, or by a peer, and must not affect other clients.
  */
 
-import { TcpClient } from "../../../harness/wire/tcp-client.ts";
-import { type Case, type LoadReport, MAX_WAIT_MS, noLosses, type Target } from "../case.ts";
+import { exists } from "../../../harness/wire/raw-requests.ts";
+import { type Case, type LoadReport, noLosses, type Target } from "../case.ts";
+import { Tally } from "../tally.ts";
 import { ACCESS } from "./access.ts";
 import { CONNECTIONS } from "./connections.ts";
 import { type Cost, MIB } from "./cost.ts";
+import { CountingClient } from "./counting-client.ts";
 import { MONITORING } from "./monitoring.ts";
 import { READS } from "./reads.ts";
 import { WATCHES } from "./watches.ts";
@@ -15,51 +17,47 @@ import { WRITES } from "./writes.ts";
 
 export const COSTS = [...READS, ...WRITES, ...ACCESS, ...WATCHES, ...CONNECTIONS, ...MONITORING];
 
-/** The budget of a cost that does not state its own. */
-const BUDGET_MS = 100;
-
 /** The memory of the machine must not influence the result. */
 const SETTINGS = [`zoetrope.clientMemory=${512 * MIB}`, `zoetrope.watchMemory=${256 * MIB}`];
 
 /** The sum of all memory limits, and the same amount for garbage that V8 has not collected yet. */
 const MAX_GROWTH_BYTES = 1024 * MIB;
 
-const SETTLE_MS = 5000;
-const SESSION_TIMEOUT_MS = 10_000;
+const SETTLE_MS = 1000;
+const SESSION_TIMEOUT_MS = 30_000;
 
 export function caseOfCost(cost: Cost): Case {
-  const ms = cost.budget?.ms ?? BUDGET_MS;
-
   return {
     ...cost,
     servers: cost.servers ?? 1,
     settings: [...SETTINGS, ...(cost.settings ?? [])],
-    limits: {
-      // A new session takes several steps, so a budget below the general limit does not apply.
-      waits: { read: ms, write: ms, ping: ms, connect: Math.max(ms, MAX_WAIT_MS) },
-      memory: { kind: "growth", bytes: MAX_GROWTH_BYTES },
-      mayRefuseLoad: true,
-    },
+    memoryLimit: { kind: "growth", bytes: MAX_GROWTH_BYTES },
     settleMs: SETTLE_MS,
     sendLoad: (target) => sendCost(cost, target),
   };
 }
 
 async function sendCost(cost: Cost, target: Target): Promise<LoadReport> {
-  const losses = noLosses();
+  const { expects = {}, sessionTimeoutMs = SESSION_TIMEOUT_MS } = cost;
+  const tally = new Tally();
+  const clients: CountingClient[] = [];
 
-  await cost.sendRequests(target, async () => {
-    const client = new TcpClient(target.clientPort);
-    client.onReply = ({ err }) => {
-      if (err !== 0) losses.errors[err] = (losses.errors[err] ?? 0) + 1;
-    };
-    client.onLost = () => losses.disconnections++;
-    setInterval(() => client.ping(), SESSION_TIMEOUT_MS / 3);
+  const open = async () => {
+    const client = new CountingClient(target.clientPort, tally);
+    const isGranted = await client.openSession({ timeOut: sessionTimeoutMs });
+    if (!isGranted) throw new Error("The server did not open a session.");
 
-    // A server may refuse the session, which counts as a disconnection.
-    await client.openSession({ timeOut: SESSION_TIMEOUT_MS });
+    setInterval(() => client.ping(), sessionTimeoutMs / 3);
+    clients.push(client);
     return client;
-  });
+  };
+  await cost.sendRequests(target, open, tally);
 
-  return { ...losses, wasLate: false };
+  // One more request on each connection brings in the events or the close that are on their way.
+  for (const client of clients) {
+    client.socket.resume();
+    await client.call([exists("/")]);
+  }
+
+  return { ...noLosses(), wasLate: false, wrongResults: tally.differencesFrom(expects) };
 }

@@ -1,6 +1,6 @@
 /**
  * Cases of the check `crowds`, which tests that one client's expensive requests do not
- * delay others. These cases are reads that have long answers or need long searches.
+ * harm others. These cases are reads that have long answers or need long searches.
  */
 
 import { sleep } from "../../../harness/processes/until.ts";
@@ -33,6 +33,9 @@ export const READS: readonly Cost[] = [
     what:
       "reads one node of 1 MB 50,000 times in one request, " +
       "then 15 times in each of 100 requests",
+
+    // The first answer would exceed zoetrope.maxListBytes.
+    expects: { CONNECTIONLOSS: 1 },
     async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
@@ -46,6 +49,9 @@ export const READS: readonly Cost[] = [
   {
     name: "multi-list",
     what: "lists a child with a name of 1 MB 50,000 times in one request",
+
+    // The answer would exceed zoetrope.maxListBytes.
+    expects: { CONNECTIONLOSS: 1 },
     async sendRequests(_, open) {
       const client = await open();
       await client.call([create("/a"), create(`/a/${"x".repeat(ALMOST_MIB)}`)]);
@@ -74,10 +80,6 @@ export const READS: readonly Cost[] = [
   {
     name: "long-children",
     what: "50 clients list 30 children with names of 1 MB",
-    budget: {
-      ms: 250,
-      because: "one answer of 30 MB is written in one step, so that it shows one state of the tree",
-    },
     async sendRequests(_, open) {
       const clients = await Promise.all(range(50).map(open));
       for (const i of range(30)) await clients[0]?.call([create(`/${i}${"x".repeat(ALMOST_MIB)}`)]);
@@ -86,7 +88,10 @@ export const READS: readonly Cost[] = [
   },
   {
     name: "long-ephemerals",
-    what: "lists its 1,000 ephemeral nodes below a name of 1 MB, then ends its session",
+    what: "asks for 1,000 ephemeral nodes below a name of 1 MB, lists them, and ends its session",
+
+    // The session reaches zoetrope.maxEphemeralBytes with 33 nodes.
+    expects: { NONODE: 1, BADARGUMENTS: 1000 - 33 },
     async sendRequests(_, open) {
       const client = await open();
       const parent = `/${"x".repeat(ALMOST_MIB)}`;
@@ -100,7 +105,7 @@ export const READS: readonly Cost[] = [
   },
   {
     name: "unread-answers",
-    what: "50 clients each ask for 1,000 answers of 1 MB and never read",
+    what: "50 clients each ask for 1,000 answers of 1 MB and do not read for 5 s",
     async sendRequests(_, open) {
       const clients = await Promise.all(range(50).map(open));
       await clients[0]?.call([create("/big", { data: Buffer.alloc(ALMOST_MIB) })]);
@@ -109,6 +114,13 @@ export const READS: readonly Cost[] = [
         client.repeat(1000, getData("/big"));
       }
       await sleep(5000);
+
+      // The server must go on where it has stopped. These answers exceed what it had sent by then.
+      for (const client of clients) {
+        client.socket.resume();
+        await client.answered(980);
+        client.drop();
+      }
     },
   },
   {

@@ -1,6 +1,6 @@
 /**
  * Cases of the check `crowds`, which tests that one client's expensive requests do not
- * delay others. These cases set many watches or watches on long paths, or cause many watch events.
+ * harm others. These cases set many watches or watches on long paths, or cause many watch events.
  */
 
 import { similarText } from "../../../harness/fixtures/colliding-names.ts";
@@ -19,6 +19,9 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "long-names",
     what: "watches 3,000 names of 1 MB",
+
+    // The connection reaches zoetrope.watchMemory.
+    expects: { NONODE: { min: 250, max: 260 }, disconnections: 1 },
     async sendRequests(_, open) {
       const client = await open();
       for (const i of range(3000)) {
@@ -41,6 +44,9 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "set-watches",
     what: "pipelines 50 setWatches with 60,000 paths each",
+
+    // The nodes do not exist, so each watch fires at once.
+    expects: { events: 50 * 60_000 },
     async sendRequests(_, open) {
       const client = await open();
       const paths = range(60_000).map((i) => `/w/${i}`);
@@ -77,10 +83,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "recursive-levels",
     what: "watches each of 3,000 levels of a path recursively, and writes at its bottom",
-    budget: {
-      ms: 200,
-      because: "one multi looks up 300,000 watched paths, and its events precede any later answer",
-    },
+    expects: { events: 5 * 100 },
     async sendRequests(_, open) {
       const client = await open();
       const paths = range(3000).map((i) => "/d".repeat(i + 1));
@@ -93,6 +96,9 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "unread-events",
     what: "50 clients watch 500 nodes with names of 1 KB and never read; each changes 100 times",
+
+    // Each watcher is disconnected when 16 MiB wait for it, and loses what it has not read.
+    expects: { disconnections: 50, events: { min: 0, max: 50 * 20_000 } },
     async sendRequests(_, open) {
       const writer = await open();
       const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);
@@ -110,7 +116,7 @@ export const WATCHES: readonly Cost[] = [
   {
     name: "multi-events",
     what: "60 clients watch a node that one multi changes 10,000 times",
-    budget: { ms: 400, because: "all events of a txn are queued before any later answer" },
+    expects: { events: 60 * 5 * 10_000 },
     async sendRequests(_, open) {
       const writer = await open();
       await writer.call([create("/a")]);
