@@ -2,7 +2,7 @@
  * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
  * docs/testing.md says what each one tries.
  */
-import { formatShare, type Share } from "../../harness/share.ts";
+import { formatShare, type Share, shareOf } from "../../harness/share.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -87,17 +87,34 @@ const STATIC: readonly Check[] = [
 ];
 
 /**
- * All named cases of `crowds` take 20 minutes, and some use most of their budget. The short form
- * has two crowds, and five kinds of expensive requests, that pass on a slow machine too.
+ * The cases of `crowds` that take turns in its short form. Each takes seconds, and passes on a slow
+ * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets some
+ * of these seeds, and some of the named cases.
  */
+const SHORT_CROWD_SEEDS = [4, 8, 9, 16, 20, 21];
 const SHORT_CROWDS = [
   "watch-storm",
   "large-value-herd",
+  "return-to-busy",
+  "events-of-multi",
+  "events-of-writes",
+  "events-of-session-end",
   "counting",
-  "quota-recount",
   "auth-expansion",
   "equal-names",
+  "recursive-levels",
+  "list-long-watches",
+  "million-wchs",
+  "identities",
+  "multi-list",
+  "acl-checks",
+  "quota-text",
   "quorum-pings",
+  "election-port",
+  "ephemerals",
+  "unread-answers",
+  "equal-crc",
+  "election-lists",
 ];
 
 /**
@@ -272,11 +289,16 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "crowds",
-    shows: "crowds of clients and expensive requests cost no session, and delay nobody for long",
+    shows: "crowds of clients and expensive requests cost no session, connection or leader",
     seconds: 55,
     program: "test/crowds",
-    args: ({ seed = 1, isNightly }) =>
-      isNightly ? ["--named", `--from=${seed}`, "--runs=40"] : SHORT_CROWDS,
+    args: ({ seed = 1, share, isNightly }) =>
+      isNightly
+        ? ["--named", `--from=${seed}`, "--runs=40"]
+        : [
+            ...shareOf(SHORT_CROWD_SEEDS, share).map((fixed) => `seed-${fixed}`),
+            ...shareOf(SHORT_CROWDS, share),
+          ],
     runsAlone: true,
   },
   {
