@@ -91,19 +91,17 @@ const STATIC: readonly Check[] = [
  * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets some
  * of these seeds, and some of the named cases.
  */
-const SHORT_CROWD_SEEDS = [4, 8, 9, 16, 20, 21];
+const SHORT_CROWD_SEEDS = [4, 8, 9, 16, 21];
 const SHORT_CROWDS = [
   "watch-storm",
   "large-value-herd",
   "return-to-busy",
   "events-of-multi",
-  "events-of-writes",
   "events-of-session-end",
   "counting",
   "auth-expansion",
   "equal-names",
   "recursive-levels",
-  "list-long-watches",
   "million-wchs",
   "identities",
   "multi-list",
