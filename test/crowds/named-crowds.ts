@@ -100,7 +100,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     background: { clients: 1, kind: "setData", outstanding: 1, watchers: 2000 },
     knownFault: {
       what: "A server that keeps sending watch events admits returning clients too slowly.",
-      causes: ["crowd lost sessions", "long wait"],
+      causes: ["crowd lost sessions", "crowd lost connections", "long wait"],
     },
   },
   "busy-reads": {
