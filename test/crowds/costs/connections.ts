@@ -149,7 +149,12 @@ export const CONNECTIONS: readonly Cost[] = [
       const client = await open();
       await client.call([create("/a")]);
       process.kill(observerPid as number, "SIGSTOP");
-      client.repeat(2000, setData("/a", Buffer.alloc(ALMOST_MIB)));
+
+      // Encoding all writes at once could keep this process from pinging until its session ends.
+      for (let batch = 0; batch < 20; batch++) {
+        client.repeat(100, setData("/a", Buffer.alloc(ALMOST_MIB)));
+        await client.answered(100);
+      }
       await client.answered();
       process.kill(observerPid as number, "SIGCONT");
     },
