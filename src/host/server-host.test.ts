@@ -1,10 +1,11 @@
 /** What a server assumes of turns, timers, its exit and its directories (docs/host-contract.md). */
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { BOTH_HOSTS, RealHost, type ScriptedHost } from "../../harness/hosts/scripted-host.ts";
 import { connectToItself, listen, QUIET_MS } from "../../harness/hosts/socket-contract.ts";
 import type { Effect } from "../common/io/inputs-and-effects.ts";
+import { MembershipFiles } from "./config/membership-files.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
 
 const HOUR_MS = 3_600_000;
@@ -178,6 +179,19 @@ describe("on the real host", () => {
       expect(host.logged).not.toContain("an answer");
     },
   );
+
+  test("an exit waits until the last reconfig is in the configuration files", async () => {
+    const host = await RealHost.start();
+    let isWritten = false;
+    vi.spyOn(MembershipFiles.prototype, "settled").mockImplementation(async () => {
+      await host.pass(QUIET_MS);
+      isWritten = true;
+    });
+    host.emit(exit(0));
+    await host.ended;
+
+    expect(isWritten).toBe(true);
+  });
 
   test("each area of the disk is the directory that the settings name", async () => {
     const host = await RealHost.start();

@@ -121,6 +121,21 @@ describe.skipIf(lack !== null)(`a failed sync${unlessLacking}`, () => {
     expect(await perform(effect).finally(heal)).toMatchObject({ type: "DISK_FAILED", code: "EIO" });
   });
 
+  test.for(["new", "existing"])("of a %s data directory prevents the start", async (kind) => {
+    const dataDir = temporaryDirectory();
+    if (kind === "existing") makePrivate(dataDir);
+    const [clientPort] = await freePorts(1);
+    onTestFinished((await injectIntoSyncs(process, "error=EIO", "fsync")).heal);
+
+    const starting = startServer({
+      settings: { dataDir, clientPort: clientPort!, "admin.enableServer": false },
+    });
+    await expect(starting.then((server) => server.stop())).rejects.toMatchObject({
+      name: "StartError",
+      code: "EIO",
+    });
+  });
+
   test("of a new file's name is repeated when the write is", async () => {
     const perform = openRealDisk(makePrivate(temporaryDirectory()));
     const { heal } = await injectIntoSyncs(process, "error=ENOSPC", "fsync");

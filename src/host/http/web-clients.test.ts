@@ -53,6 +53,7 @@ test.each([
     { ...SAME, origin: "http://127.0.0.1:3000" },
     /other sites/,
   ],
+  ["another machine that claims to be this one", LOCAL, "10.0.0.7", SAME, /own machine/],
   ["another site", LOCAL, "127.0.0.1", { ...SAME, origin: "http://example.org" }, /other sites/],
   ["no page at all", LOCAL, "127.0.0.1", { host: SAME.host }, /Origin header is missing/],
   [

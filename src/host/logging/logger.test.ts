@@ -1,6 +1,7 @@
-import { expect, test } from "vitest";
+import { Writable } from "node:stream";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { LogMessage } from "../../common/io/environment.ts";
-import { createLogger, formatLogMessage } from "./logger.ts";
+import { createLogger, createProcessLogger, formatLogMessage } from "./logger.ts";
 
 const AT = Date.UTC(2026, 10, 22, 19, 52, 29, 123);
 
@@ -133,4 +134,20 @@ test("messages that must be kept have a budget too, and the rest is counted", ()
 
   // The count does not wait for the message to occur again.
   expect(lines.join("")).toContain(`expired suppressed=${5000 - kept}\n`);
+});
+
+test("lines are dropped while much of the output is unread", () => {
+  const unread = new Writable({ write: () => {} });
+  for (const name of ["stdout", "stderr"] as const)
+    vi.spyOn(process, name, "get").mockReturnValue(unread as never);
+  onTestFinished(() => void vi.restoreAllMocks());
+  const logger = createProcessLogger();
+
+  logger({ level: "error", message: "kept" });
+  expect(unread.writableLength).toBeGreaterThan(0);
+
+  unread.write(Buffer.alloc(2 ** 26));
+  const before = unread.writableLength;
+  logger({ level: "error", message: "dropped" });
+  expect(unread.writableLength).toBe(before);
 });

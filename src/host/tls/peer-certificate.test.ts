@@ -83,6 +83,11 @@ test.skipIf(!openssl)(
     );
     // The code for an unknown issuer depends on the version of OpenSSL.
     expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);
+
+    vi.setSystemTime(Date.now() - 86_400_000);
+    onTestFinished(() => void vi.useRealTimers());
+    expect(await answerTo(authority.issue("early", "/CN=home"))).toBe("");
+    expect(told.at(-1)).toContain("CERT_NOT_YET_VALID");
   },
 );
 

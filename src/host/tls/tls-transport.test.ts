@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
 import { expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../../harness/processes/certificates.ts";
+import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
 import { LiveContext } from "./live-context.ts";
@@ -119,5 +120,43 @@ test.skipIf(!openssl)(
 
     listening.close();
     context.close();
+  },
+);
+
+test.skipIf(!openssl)(
+  "when the memory for handshakes is used up, the oldest is closed",
+  async () => {
+    const keyStoreLocation = new Authority(temporaryDirectory()).issue("server", "/CN=server");
+    const settings = { ...DEFAULTS.quorumTls, keyStoreLocation, detectionTimeoutMs: 600_000 };
+    const logger = () => {};
+    const context = new LiveContext(settings, "ssl.quorum.", logger);
+    const transport = new TlsTransport({
+      context,
+      settings,
+      accepts: "both",
+      connects: "tls",
+      acceptedHosts: null,
+      memoryBytes: 1,
+      logger,
+      portName: "port",
+    });
+    const server = transport.server(
+      () => {},
+      () => {},
+    );
+    await once(server.listen(0, "127.0.0.1"), "listening");
+
+    const dial = () => connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
+    const older = dial();
+    await once(server, "connection");
+    const newer = dial();
+    onTestFinished(() => {
+      for (const socket of [older, newer]) socket.destroy();
+      server.close();
+      context.close();
+    });
+
+    await expect.poll(() => older.closed).toBe(true);
+    expect(newer.closed).toBe(false);
   },
 );

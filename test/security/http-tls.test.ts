@@ -1,16 +1,20 @@
-/** The exporter of metrics with TLS, as a scraper meets it. */
+/** The exporter of metrics and the AdminServer with TLS, as a scraper meets them. */
+
+import { hash } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { get as getPlain, type IncomingMessage } from "node:http";
 import { get as getSecure } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, test } from "vitest";
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { Authority, openssl } from "../../harness/processes/certificates.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { unless } from "../../harness/processes/installed.ts";
 import { freePorts, HOST } from "../../harness/processes/ports.ts";
+import { temporaryDirectory } from "../../harness/temporary-directory.ts";
+import { startServer } from "../../src/host/start-server.ts";
 
-describe.skipIf(!openssl)(`metrics with TLS${unless(openssl, "openssl")}`, () => {
+describe.skipIf(!openssl)(`HTTP with TLS${unless(openssl, "openssl")}`, () => {
   let directory: string;
   let authority: Authority;
   let stores: string[];
@@ -47,12 +51,13 @@ describe.skipIf(!openssl)(`metrics with TLS${unless(openssl, "openssl")}`, () =>
     return startEnsemble({ servers: 1, settings: all.map((line) => `metricsProvider.${line}`) });
   }
 
-  /** Which kinds of scrapers get the metrics. */
-  async function served(port: number): Promise<string[]> {
+  /** Which kinds of scrapers get the page. */
+  async function served(port: number, path = "/metrics", headers = {}): Promise<string[]> {
     const options = {
       host: HOST,
       port,
-      path: "/metrics",
+      path,
+      headers,
       agent: false,
       ca: readFileSync(authority.certificate),
     };
@@ -78,7 +83,10 @@ describe.skipIf(!openssl)(`metrics with TLS${unless(openssl, "openssl")}`, () =>
           .on("response", resolve)
           .on("error", () => resolve(null));
       });
-      if (answer?.resume().statusCode === 200) names.push(name);
+
+      // As in Apache, a command that is switched off has the status 200 too.
+      const body = String(Buffer.concat((await answer?.toArray()) ?? []));
+      if (answer?.statusCode === 200 && !body.includes("Unknown command")) names.push(name);
     }
     return names;
   }
@@ -98,4 +106,64 @@ describe.skipIf(!openssl)(`metrics with TLS${unless(openssl, "openssl")}`, () =>
     ]);
     expect(await served(port)).toEqual(["plain", "anonymous", "trusted", "renewed"]);
   });
+
+  /** Starts the only member of an ensemble, and returns its AdminServer's port once it leads. */
+  async function startAdminServer(
+    clientPortKey: string,
+    admin: readonly string[],
+  ): Promise<number> {
+    const [port, clientPort, quorum, election] = await freePorts(4);
+    const dataDir = temporaryDirectory();
+    const configFile = join(dataDir, "zoo.cfg");
+    const lines = [
+      `dataDir=${dataDir}`,
+      `${clientPortKey}=${clientPort}`,
+      "initLimit=30",
+      "syncLimit=30",
+      "standaloneEnabled=false",
+      `server.1=${HOST}:${quorum}:${election}`,
+      `DigestAuthenticationProvider.superDigest=super:${hash("sha1", "super:secret", "base64")}`,
+      ...stores.flatMap((line) => [line, line.replace("ssl.", "ssl.quorum.")]),
+      ...[`serverAddress=${HOST}`, `serverPort=${port}`, ...admin].map((line) => `admin.${line}`),
+    ];
+    writeFileSync(configFile, lines.join("\n"));
+
+    const logged: string[] = [];
+    const server = await startServer({
+      configFile,
+      serverId: 1,
+      logger: ({ message }) => logged.push(message),
+    });
+    onTestFinished(async () => {
+      server.stop();
+      await server.ended;
+    });
+    await expect.poll(() => logged).toContain("leading");
+    return port!;
+  }
+
+  const CERTIFIED = ["trusted", "renewed"];
+  const SECURE = ["anonymous", ...CERTIFIED, "foreign"];
+
+  test.for([
+    { admin: ["portUnification=true"], callers: ["plain", ...SECURE] },
+    { admin: ["forceHttps=true"], callers: SECURE },
+    { admin: ["forceHttps=true", "needClientAuth=true"], callers: CERTIFIED },
+  ])("the AdminServer with $admin answers $callers", async ({ admin, callers }) => {
+    const port = await startAdminServer("clientPort", admin);
+    expect(await served(port, "/commands/ruok")).toEqual(callers);
+  });
+
+  test.for([
+    { admin: ["portUnification=true"], callers: [] },
+    { admin: ["forceHttps=true", "needClientAuth=true"], callers: CERTIFIED },
+    { admin: ["forceHttps=true", "needClientAuth=true", "snapshot.enabled=false"], callers: [] },
+  ])(
+    "where clients need a certificate, $admin gives the super user's snapshot to $callers",
+    async ({ admin, callers }) => {
+      const port = await startAdminServer("secureClientPort", admin);
+      const login = { authorization: "digest super:secret" };
+      expect(await served(port, "/commands/snapshot", login)).toEqual(callers);
+    },
+  );
 });

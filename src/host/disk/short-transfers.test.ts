@@ -1,0 +1,79 @@
+/** The kernel may read or write fewer bytes than it is asked to, but a test cannot make it do so. */
+import { randomBytes } from "node:crypto";
+import fs from "node:fs";
+import { type FileHandle, open } from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
+import { join } from "node:path";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { openRealDisk } from "../../../harness/hosts/disk-scripts.ts";
+import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
+import { diskDirs } from "./disk.ts";
+
+/** Even a short direct write consists of whole blocks. */
+const MAX_BYTES = 4096;
+
+type Transfer = [bytes: Buffer, from: number, length: number, position: number];
+
+/** Replaces Node's functions by ones that transfer one block at most, until the test ends. */
+async function shortenTransfers(): Promise<void> {
+  const handle = await open(process.execPath);
+  await handle.close();
+  const prototype = Object.getPrototypeOf(handle);
+  const { read, writev } = prototype;
+  const { write } = fs;
+
+  const shortened = ([bytes, from, length, position]: Transfer): Transfer => [
+    bytes,
+    from,
+    Math.min(length, MAX_BYTES),
+    position,
+  ];
+  vi.spyOn(prototype, "read").mockImplementation(function (this: FileHandle, ...args: unknown[]) {
+    return read.apply(this, shortened(args as Transfer));
+  });
+  vi.spyOn(prototype, "writev").mockImplementation(function (
+    this: FileHandle,
+    parts: unknown,
+    position: unknown,
+  ) {
+    return writev.call(this, [Buffer.concat(parts as Buffer[]).subarray(0, MAX_BYTES)], position);
+  });
+  vi.spyOn(fs, "write").mockImplementation((fd: number, ...args: unknown[]) =>
+    write(fd, ...shortened(args as Transfer), args.at(-1) as () => void),
+  );
+  syncBuiltinESMExports();
+
+  onTestFinished(() => {
+    vi.restoreAllMocks();
+    syncBuiltinESMExports();
+  });
+}
+
+test.for([undefined, 2 ** 17])(
+  "short reads and writes are continued; preallocated: %s",
+  async (size) => {
+    const dirs = diskDirs(temporaryDirectory(), temporaryDirectory());
+    const perform = openRealDisk(dirs);
+    await shortenTransfers();
+
+    // From the third write on, an appender takes over.
+    const content = randomBytes(50_000);
+    const { length } = content;
+    const file = { id: 1, area: "log", file: "log.1" } as const;
+    const write = { ...file, type: "disk.write", sync: true } as const;
+    await perform({
+      ...write,
+      offset: 0,
+      size,
+      bytes: [content.subarray(0, 5000), content.subarray(5000, 10_000)],
+    });
+    for (let offset = 10_000; offset < length; offset += 10_000) {
+      await perform({ ...write, offset, bytes: [content.subarray(offset, offset + 10_000)] });
+    }
+
+    const stored = fs.readFileSync(join(dirs.log, "log.1")).subarray(0, length);
+    const answer = await perform({ ...file, type: "disk.read", offset: 0, length });
+    expect(stored.equals(content), "the file is right").toBe(true);
+    expect("bytes" in answer && answer.bytes?.equals(content), "the answer is right").toBe(true);
+  },
+);
