@@ -28,6 +28,7 @@ test("a busy machine lowers the floors of throughput, and no others", () => {
   const floors = { completed: 8000, offeredPerSecond: 200, recoveredShare: 0.8, ...others };
 
   expect(floorsOnBusyMachine(floors, 0.8)).toBeNull();
+  expect(floorsOnBusyMachine(floors, 0)).toMatchObject({ completed: 2000 });
   expect(floorsOnBusyMachine(floors, 0.375)).toEqual({
     completed: 4000,
     offeredPerSecond: 100,

@@ -236,13 +236,16 @@ function floorsOf(asked: Asked): Floors {
 /** On two cores, a run's own processes keep each other waiting for up to a quarter of the time. */
 const USUAL_CPU_SHARE = 0.75;
 
+/** However busy the machine is, a run must reach this share of its floors. */
+const MIN_SPEED = 0.25;
+
 /**
  * Lowers the floors of throughput as far as other programs have slowed the run down.
  * @param cpuShare the share of the time in which no process of the run has waited for a core
  * @returns null if the machine was not busy
  */
 export function floorsOnBusyMachine(floors: Floors, cpuShare: number): Floors | null {
-  const speed = cpuShare / USUAL_CPU_SHARE;
+  const speed = Math.max(MIN_SPEED, cpuShare / USUAL_CPU_SHARE);
   const { completed, offeredPerSecond, recoveredShare } = floors;
   if (speed >= 1) return null;
 

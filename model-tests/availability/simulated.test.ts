@@ -1,10 +1,11 @@
 import { expect, test } from "vitest";
-import { casesInTurn, testSeeds } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/share.ts";
 import { SCENARIOS } from "../../linearizability/availability/scenarios.ts";
 import { disturbances } from "./simulated.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
-const SEEDS = testSeeds(Number(process.env["AVAILABILITY_SEEDS"] ?? 2), SEED);
+const length = Number(process.env["AVAILABILITY_SEEDS"] ?? 2);
+const SEEDS = Array.from({ length }, (_, index) => SEED + index);
 
 // The simulator has none of Apache's servers.
 const UNMIXED = SCENARIOS.filter(({ isApache }) => isApache === undefined);

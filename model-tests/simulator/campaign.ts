@@ -4,11 +4,11 @@
  */
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../src/common/errors.ts";
-import { answerOf } from "./run-limit.ts";
 import { STATES } from "./coverage.ts";
 import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
 import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.ts";
+import { answerOf } from "./run-limit.ts";
 import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";
 
@@ -97,12 +97,14 @@ export class Campaign {
         });
 
         worker.postMessage(schedule);
-        const outcome = (await answerOf(worker, { limitMs: MAX_RUN_MS, threads }).catch((error: Error) => {
-          // The thread hangs or has crashed, so the next run gets a new one.
-          void worker!.terminate();
-          worker = null;
-          return brokenOff(error);
-        })) as Outcome | CountedOutcome;
+        const outcome = (await answerOf(worker, { limitMs: MAX_RUN_MS, threads }).catch(
+          (error: Error) => {
+            // The thread hangs or has crashed, so the next run gets a new one.
+            void worker!.terminate();
+            worker = null;
+            return brokenOff(error);
+          },
+        )) as Outcome | CountedOutcome;
 
         this.#add(outcome);
         if ("reach" in outcome) steering?.ended(schedule, outcome);

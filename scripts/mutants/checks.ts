@@ -125,7 +125,9 @@ async function runCrowd({ directory }: Trial, name: string): Promise<string | nu
 }
 
 /** Returns the start of the message with which a test fails. */
-async function runTest({ directory }: Trial, file: string, name: string): Promise<string | null> {
+async function runTest(trial: Trial, file: string, name: string): Promise<string | null> {
+  const { directory } = trial;
+
   // The cache knows modules by their content, so only the mutant's files are compiled again.
   const cache = [
     "--experimental.fsModuleCache",
@@ -133,7 +135,7 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
   ];
 
   // Some mutants make a test hang, which need not cost its usual ten minutes.
-  const limit = `--testTimeout=${stretched(60_000)}`;
+  const limit = `--testTimeout=${stretched(120_000)}`;
   const args = ["run", "--bail=1", limit, ...cache, file, "-t", name];
 
   // A mutant may need any of the seeds, so the test takes all of them.
@@ -141,6 +143,13 @@ async function runTest({ directory }: Trial, file: string, name: string): Promis
   const text = await outputOf(directory, "node_modules/vitest/vitest.mjs", args, env);
   if (!/ Tests .*(passed|failed)/.test(text)) throw new Error(`No test has run:\n${text}`);
   if (!/ Tests .*failed/.test(text)) return null;
+
+  // A slow machine can cause a timeout too.
+  const control = { ...trial, directory: inCheckout(".") };
+  const needsControl = text.includes("Test timed out") && directory !== control.directory;
+  if (needsControl && (await runTest(control, file, name)) !== null) {
+    throw new Error(`${file} fails without the mutant too.`);
+  }
 
   return /^\w*Error: (.{0,60})/m.exec(text)?.[1] ?? "failed";
 }

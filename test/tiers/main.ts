@@ -19,11 +19,12 @@ type Job = keyof typeof JOBS;
 const command = commandLine(
   "npm run check -- tiers",
   `Runs the README's line, npm run faults && npm run check:linearizability, in a shell. The job
-  smoke is that line as it is, and takes two minutes. In power-loss, the servers lose what they have
-  not synced. The job standard runs the tier of that name, for half an hour. The last two need
-  strace. Each run draws a new seed, prints it, and is kept in the folder runs.
+  smoke is that line as it is (two minutes). In power-loss, the servers lose what they have not
+  synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The last two
+  need strace. Each run draws a new seed, prints the command that repeats it, and is kept in the
+  folder runs.
 
-  Exit code: 0 all runs are valid, 1 one is not or has skipped a fault, 2 wrong usage.`,
+  Exit code: 0 each kind of fault was injected and all guarantees held, 1 otherwise, 2 wrong usage.`,
 ).addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]));
 
 await runTool(command, async (jobs) => {
@@ -58,7 +59,15 @@ async function problemOf(line: string): Promise<string | null> {
   const skipped = / skipped: (.*)/.exec(stdout)?.[1];
   if (skipped !== undefined) return `a part was skipped: ${skipped}`;
 
-  const made = stdout.match(/ folder: /g)?.length ?? 0;
+  // One attempt may fall into an election, but each nemesis must succeed once in its run.
+  const runs = stdout.split(" folder: ").slice(1);
+  for (const run of runs) {
+    for (const [sentence, nemesis] of run.matchAll(/the fault (\S+) could not be injected.*/g)) {
+      if (!run.includes(`s  ${nemesis}: healed`)) return sentence;
+    }
+  }
+
+  const made = runs.length;
   const valid = stdout.match(/^verdict: valid/gm)?.length ?? 0;
   return made > 0 && valid === made ? null : `${valid} of ${made} runs were called valid.`;
 }

@@ -7,5 +7,7 @@ test("equal runs do not make up for a run that could not be compared", () => {
   expect(report.verdict).toContain("no difference");
 
   report.addBrokenOff();
-  expect(report.verdict).toBe("The failing run did not end, so it could not be compared with HEAD.");
+  expect(report.verdict).toBe(
+    "The failing run did not end, so it could not be compared with HEAD.",
+  );
 });
