@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Authority } from "../../harness/processes/certificates.ts";
 import { sleep } from "../../harness/processes/until.ts";
 import { type ClientOptions, connect, NoAuth } from "../../src/client/index.ts";
-import { kubectl } from "./cluster.ts";
+import { kubectl, read } from "./cluster.ts";
 import { Load } from "./load.ts";
 import type { Release } from "./release.ts";
 
@@ -21,6 +21,9 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     await release.upgrade({});
     await release.untilSettled(3);
 
+    const idOfLastPod = async () =>
+      (await read(`api/v1/namespaces/default/pods/${release.name}-2`)).metadata?.uid;
+
     const updates = {
       "helm upgrade": () => release.upgrade({ settings: { maxClientCnxns: 100 } }),
       "helm rollback": () => release.rollBack(),
@@ -29,9 +32,13 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     for (const [name, update] of Object.entries(updates)) {
       await underLoad(release, `${name} while a pod is not ready`, async () => {
         const repair = await release.break(0);
+        const needed = await idOfLastPod();
         await update();
         await release.untilLogged([2], IS_HELD);
         await sleep(HOLD_MS);
+
+        // A new pod starts so soon that clients cannot tell the lost quorum from an election.
+        assert.equal(await idOfLastPod(), needed, "A pod that the quorum needs was replaced.");
 
         await repair();
         await release.untilSettled(3);
