@@ -25,7 +25,7 @@ const WEIGHTS = {
   create: 1,
 };
 
-/** The effects of one seed, for an empty disk. Some of them fail, such as reading a missing file. */
+/** The effects of one seed, for an empty disk. Some fail, such as reading a missing file. */
 export function diskScript(seed: number, length: number): DiskEffect[] {
   const script = new DiskScript(new Random(seed));
   const listings = (["snap", "log"] as const).map(

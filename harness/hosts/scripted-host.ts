@@ -133,7 +133,7 @@ export class RealHost extends ScriptedHost {
 }
 
 /** The host of the simulator, on a network without faults. */
-export class SimulatedHost extends ScriptedHost {
+class SimulatedHost extends ScriptedHost {
   readonly #clock = new VirtualClock();
   readonly #random = new Random(1);
 

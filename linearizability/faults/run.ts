@@ -244,8 +244,9 @@ async function floorsAfter(
   const lowered = plan.program ? null : floorsOnBusyMachine(plan.floors, cpuShare);
   if (lowered === null) return plan.floors;
 
+  const percent = Math.round(100 - 100 * cpuShare);
   say(
-    `the machine is busy: the run has waited for a core for ${Math.round(100 - 100 * cpuShare)} % ` +
+    `the machine is busy: the run has waited for a core for ${percent} % ` +
       "of its time, so less throughput is required of it",
   );
   return lowered;

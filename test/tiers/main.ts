@@ -24,7 +24,7 @@ const command = commandLine(
   need strace. Each run draws a new seed, prints the command that repeats it, and is kept in the
   folder runs.
 
-  Exit code: 0 each kind of fault was injected and all guarantees held, 1 otherwise, 2 wrong usage.`,
+  Exit code: 0 all nemeses have acted and all guarantees held, 1 otherwise, 2 wrong usage.`,
 ).addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]));
 
 await runTool(command, async (jobs) => {

@@ -1,4 +1,4 @@
-/** The kernel may read or write fewer bytes than it is asked to, but a test cannot make it do so. */
+/** The kernel may read or write fewer bytes than it is asked to, for example on a full disk. */
 import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";

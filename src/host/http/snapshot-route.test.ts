@@ -5,7 +5,8 @@ import { snapshotRoute } from "./snapshot-route.ts";
 
 test("one snapshot is ordered at a time, and its failure is answered instead of an older file", async () => {
   const server = exampleServer("standalone");
-  const order = () => void setImmediate(() => server.view.counters.snapshotsFailed++);
+  const counters: { snapshotsFailed: number } = server.view.counters;
+  const order = () => void setImmediate(() => counters.snapshotsFailed++);
   const route = snapshotRoute({ path: "/snapshot", server, directory: "/nowhere", order });
   const ask = async () =>
     route.handle({ method: "GET" } as never, new URL("http://localhost/"), {} as never);
