@@ -151,7 +151,9 @@ export function asideDirs(directory: string, after: Zxid): DiskDirs {
  */
 export function makePrivate(directory: string): DiskDirs {
   const dirs = diskDirs(directory, directory);
-  makeDirectory(dirs.snap, OWNER_ONLY.directory, OWNER_ONLY.directory);
+  for (const path of [directory, dirs.snap]) {
+    makeDirectory(path, OWNER_ONLY.directory, OWNER_ONLY.directory);
+  }
 
   const { mode, uid } = statSync(dirs.snap);
   const isOpenToOthers = (mode & GROUP_AND_OTHERS) !== 0;
