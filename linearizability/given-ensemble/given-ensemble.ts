@@ -245,7 +245,10 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
     await Promise.all(
       this.servers.map((server) =>
         server.done.then(() =>
-          until(`${server.address} to serve`, () => server.serves(), { timeoutMs }),
+          until(`${server.address} to serve`, () => server.serves(), {
+            timeoutMs,
+            nowMs: this.timeoutClockMs,
+          }),
         ),
       ),
     ).catch((error: unknown) => {

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { casesInTurn } from "../../harness/share.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { INGREDIENTS, ingredientsOf, SEEDS_PER_ROUND, scheduleOf } from "./generate.ts";
 import { FEATURES, OPERATION_NAMES, type Schedule, type Step } from "./schedule.ts";
@@ -43,7 +44,7 @@ test("the same seed gives the same run", async () => {
   expect(await told()).toEqual(await told());
 });
 
-test.each(OPERATION_NAMES)("servers withstand the operation %s", async (operation) => {
+test.each(casesInTurn(OPERATION_NAMES))("servers withstand the operation %s", async (operation) => {
   const { failures, counts } = await simulate({
     ...FAULT_FREE,
     voters: 5,

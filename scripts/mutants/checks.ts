@@ -7,7 +7,7 @@ import { readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
-import { stretched } from "../../harness/processes/patient-clock.ts";
+import { HANG_MS } from "../../harness/processes/until.ts";
 import { scheduleOf } from "../../model-tests/simulator/generate.ts";
 import { Schedule } from "../../model-tests/simulator/schedule.ts";
 import { simulate } from "../../model-tests/simulator/simulate.ts";
@@ -135,7 +135,7 @@ async function runTest(trial: Trial, file: string, name: string): Promise<string
   ];
 
   // Some mutants make a test hang, which need not cost its usual ten minutes.
-  const limit = `--testTimeout=${stretched(120_000)}`;
+  const limit = `--testTimeout=${HANG_MS}`;
   const args = ["run", "--bail=1", limit, ...cache, file, "-t", name];
 
   // A mutant may need any of the seeds, so the test takes all of them.
