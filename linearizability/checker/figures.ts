@@ -119,7 +119,7 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
       answers,
       loadFrom,
       endOfLoad(history),
-      floors.recoveredShare ?? DEFAULT_RECOVERED_SHARE,
+      floors.recoveredShare || DEFAULT_RECOVERED_SHARE,
     ),
   };
 }

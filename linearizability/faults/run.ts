@@ -247,7 +247,7 @@ async function floorsAfter(
   const percent = Math.round(100 - 100 * cpuShare);
   say(
     `the machine is busy: the run has waited for a core for ${percent} % ` +
-      "of its time, so less throughput is required of it",
+      "of its time, so it needs less throughput, and how soon it recovers is not judged",
   );
   return lowered;
 }

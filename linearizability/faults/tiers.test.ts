@@ -32,7 +32,7 @@ test("a busy machine lowers the floors of throughput, and no others", () => {
   expect(floorsOnBusyMachine(floors, 0.375)).toEqual({
     completed: 4000,
     offeredPerSecond: 100,
-    recoveredShare: 0.4,
+    recoveredShare: 0,
     ...others,
   });
 });

@@ -246,13 +246,15 @@ const MIN_SPEED = 0.25;
  */
 export function floorsOnBusyMachine(floors: Floors, cpuShare: number): Floors | null {
   const speed = Math.max(MIN_SPEED, cpuShare / USUAL_CPU_SHARE);
-  const { completed, offeredPerSecond, recoveredShare } = floors;
+  const { completed, offeredPerSecond } = floors;
   if (speed >= 1) return null;
 
   return {
     ...floors,
     ...(completed && { completed: Math.ceil(completed * speed) }),
     ...(offeredPerSecond && { offeredPerSecond: Math.ceil(offeredPerSecond * speed) }),
-    ...(recoveredShare && { recoveredShare: recoveredShare * speed }),
+
+    // A mere restart can then take the whole pause between two faults.
+    recoveredShare: 0,
   };
 }

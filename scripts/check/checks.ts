@@ -223,6 +223,7 @@ const SYSTEMS: readonly Check[] = [
     seconds: 130,
     program: "test/tiers",
     args: ({ isNightly }) => (isNightly ? ["smoke", "power-loss", "standard"] : ["smoke"]),
+    runsAlone: true,
   },
   {
     name: "zab",
