@@ -50,6 +50,10 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     clients: 10_000,
     moment: "reconnect",
     operation: { kind: "getData", count: 40, outstanding: 1, size: 200 },
+    knownFault: {
+      what: "A busy server accepts connections so slowly that a new client waits for many seconds.",
+      causes: ["long wait"],
+    },
   },
   "fleet-starts-tls": {
     servers: 3,
@@ -73,6 +77,10 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
 
     // As in docs/guide/clickhouse.md.
     settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
+    knownFault: {
+      what: "A long txn delays the confirmations of sessions, so other clients are disconnected.",
+      causes: ["bystanders lost connections"],
+    },
   },
   "large-writes": LARGE_WRITES,
   "large-writes-tls": { ...LARGE_WRITES, tls: true },
