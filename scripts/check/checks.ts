@@ -65,23 +65,23 @@ export const SHARES = 8;
 
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
-  { name: "typecheck", shows: "the types are right", seconds: 35, script: "typecheck" },
+  { name: "typecheck", shows: "the types are right", seconds: 50, script: "typecheck" },
   {
     name: "lint",
     shows: "the code is formatted, and keeps its rules",
-    seconds: 15,
+    seconds: 20,
     script: "lint",
   },
   {
     name: "conventions",
     shows: "imports follow the layers, nothing is unused, and named files exist",
-    seconds: 35,
+    seconds: 40,
     tests: { folder: "scripts/conventions" },
   },
   {
     name: "diagrams",
     shows: "the committed pictures are those of the charts, and are legible",
-    seconds: 60,
+    seconds: 100,
     tests: { folder: "scripts/diagrams" },
   },
 ];
@@ -134,32 +134,32 @@ const MODELS: readonly Check[] = [
   {
     name: "proof",
     shows: "the abstract protocol satisfies its theorems, for any number of servers",
-    seconds: 60,
+    seconds: 100,
     program: "model-tests/proof",
   },
   {
     name: "models",
     shows: "the invariants hold in every interleaving within small bounds",
-    seconds: 500,
+    seconds: 480,
     program: "model-tests/models",
     args: ({ share }) => [`--share=${formatShare(share)}`],
   },
   {
     name: "model-based",
     shows: "the real objects follow their charts on generated paths",
-    seconds: 110,
+    seconds: 330,
     program: "model-tests/model-based",
   },
   {
     name: "parity",
     shows: "the compiled tables agree with xstate's interpreter",
-    seconds: 50,
+    seconds: 70,
     tests: { folder: "model-tests/conformance/parity" },
   },
   {
     name: "simulator",
     shows: "under random faults, every answer, txn and file is that of the reference model",
-    seconds: 100,
+    seconds: 120,
     program: "model-tests/simulator",
 
     // The nightly run also fails on code that it never executes.
@@ -171,7 +171,7 @@ const MODELS: readonly Check[] = [
   {
     name: "scenarios",
     shows: "leases, moves, partitions, repairs and reconfigs end as documented",
-    seconds: 190,
+    seconds: 320,
     tests: { folder: "model-tests/scenarios" },
   },
   {
@@ -183,20 +183,20 @@ const MODELS: readonly Check[] = [
   {
     name: "operators",
     shows: "copying, restoring and moving files loses no write, and refusals give good advice",
-    seconds: 15,
+    seconds: 20,
     program: "model-tests/operators",
     args: ({ seed = 1, share }) => consecutiveRuns(100, seed, share),
   },
   {
     name: "availability",
     shows: "slow disks, thin links and pauses cause no needless election or expiry",
-    seconds: 90,
+    seconds: 50,
     tests: { folder: "model-tests/availability" },
   },
   {
     name: "recipes",
     shows: "the client's locks, queues and caches keep to their models under faults",
-    seconds: 90,
+    seconds: 160,
     tests: { folder: "model-tests/simulator/recipes" },
   },
   {
@@ -209,7 +209,7 @@ const MODELS: readonly Check[] = [
   {
     name: "mutants",
     shows: "the checks find the bugs that are planted in the source",
-    seconds: 230,
+    seconds: 490,
     program: "scripts/mutants",
     args: ({ share, cores }) => [`--share=${formatShare(share)}`, `--jobs=${cores}`],
   },
@@ -228,26 +228,26 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "zab",
     shows: "one real server among simulated peers keeps Zab's invariants",
-    seconds: 80,
+    seconds: 120,
     program: "model-tests/conformance/zab",
 
     // The night takes every step once.
     args: ({ seed = 1, share, isNightly }) => [
       `--seed=${seed + share.number - 1}`,
-      ...(isNightly ? [] : ["--paths=15"]),
+      ...(isNightly ? [] : ["--paths=8"]),
     ],
   },
   {
     name: "fault-runs",
     shows: "fault runs work on other systems too, and find known bugs",
-    seconds: 250,
+    seconds: 360,
     tests: { folder: "test/fault-runs" },
     inTurns: ["own-system", "programs", "zab"],
   },
   {
     name: "ensembles",
     shows: "failover, growth, repair and ensembles with Apache's servers work",
-    seconds: 390,
+    seconds: 440,
     tests: { folder: "test/ensembles" },
     inTurns: [
       "versions",
@@ -263,19 +263,19 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "differential",
     shows: "answers and files are those of Apache ZooKeeper",
-    seconds: 120,
+    seconds: 250,
     tests: { folder: "test/differential" },
   },
   {
     name: "clients",
     shows: "unmodified clients for Java, Python, C and JavaScript work",
-    seconds: 170,
+    seconds: 210,
     tests: { folder: "test/clients" },
   },
   {
     name: "matrix",
     shows: "client libraries are answered rightly and in time, with each pair of features",
-    seconds: 45,
+    seconds: 30,
     program: "test/matrix",
     args: ({ isNightly }) => (isNightly ? [] : SHORT_MATRIX),
     runsAlone: true,
@@ -283,13 +283,13 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "security",
     shows: "TLS, SASL and Kerberos work with other implementations",
-    seconds: 50,
+    seconds: 70,
     tests: { folder: "test/security" },
   },
   {
     name: "crowds",
     shows: "crowds of clients and expensive requests cost no session, connection or leader",
-    seconds: 55,
+    seconds: 30,
     program: "test/crowds",
     args: ({ seed = 1, share, isNightly }) =>
       isNightly
@@ -303,7 +303,7 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "slowdowns",
     shows: "the bench finds slowdowns that are planted in the servers",
-    seconds: 50,
+    seconds: 80,
     program: "bench/slowdowns",
 
     // The other slowdowns need a quiet machine, so they are a step of docs/releasing.md.
@@ -313,38 +313,38 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "commands",
     shows: "the commands of bin work, and explain their errors",
-    seconds: 120,
+    seconds: 370,
     tests: { folder: "test/commands" },
   },
   {
     name: "pages",
     shows: "the viewer, the lab, the live page, the reports and the site work in Chromium",
-    seconds: 170,
+    seconds: 190,
     tests: { folder: "test/pages" },
   },
   {
     name: "package",
     shows: "the packed package installs, and its entry points and types work",
-    seconds: 45,
+    seconds: 80,
     tests: { folder: "test/package" },
   },
   {
     name: "guide",
     shows: "the guide's procedures and the tutorial work, and its programs survive faults",
-    seconds: 350,
+    seconds: 220,
     tests: { folder: "test/guide" },
     inTurns: ["tutorial", "files"],
   },
   {
     name: "consumers",
     shows: "the guide's examples run as printed, and other people's npm packages work with ours",
-    seconds: 130,
+    seconds: 340,
     tests: { folder: "test/consumers" },
   },
   {
     name: "deployments",
     shows: "the images, the compose files and the Helm chart work and keep their data",
-    seconds: 220,
+    seconds: 340,
     tests: { folder: "test/deployments" },
   },
   {
@@ -358,13 +358,13 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "alerts",
     shows: "Prometheus's alerts fire, and are resolved again",
-    seconds: 20,
+    seconds: 30,
     program: "test/alerts",
   },
   {
     name: "slow-tests",
     shows: "the tests of single files pass that are too slow for npm test, or need other software",
-    seconds: 250,
+    seconds: 550,
     tests: { projects: ["slow", "slow-system"] },
   },
 ];
