@@ -27,9 +27,9 @@ test("a busy machine lowers the floors of throughput, and no others", () => {
   const others = { leaderChanges: 2, determinateShare: 0.95, recoveryWithinMs: 10_000 };
   const floors = { completed: 8000, offeredPerSecond: 200, recoveredShare: 0.8, ...others };
 
-  expect(floorsOnBusyMachine(floors, 0.8)).toBeNull();
+  expect(floorsOnBusyMachine(floors, 0.65)).toBeNull();
   expect(floorsOnBusyMachine(floors, 0)).toMatchObject({ completed: 2000 });
-  expect(floorsOnBusyMachine(floors, 0.375)).toEqual({
+  expect(floorsOnBusyMachine(floors, 0.25)).toEqual({
     completed: 4000,
     offeredPerSecond: 100,
     recoveredShare: 0,

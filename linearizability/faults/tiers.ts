@@ -233,8 +233,8 @@ function floorsOf(asked: Asked): Floors {
   };
 }
 
-/** On two cores, a run's own processes keep each other waiting for up to a quarter of the time. */
-const USUAL_CPU_SHARE = 0.75;
+/** On two cores, a run's own processes keep each other waiting for up to half of the time. */
+const USUAL_CPU_SHARE = 0.5;
 
 /** However busy the machine is, a run must reach this share of its floors. */
 const MIN_SPEED = 0.25;
