@@ -17,7 +17,7 @@ export interface Target {
    */
   readonly clientPort: number;
 
-  /** The client ports of all voters, including `clientPort`. */
+  /** The client ports of all servers, including `clientPort`. The leader's is the first. */
   readonly clientPorts: readonly number[];
 
   /** With TLS, the client ports are secure ones, and these are the files that a client needs. */
@@ -91,7 +91,16 @@ export interface KnownFault {
   readonly causes: readonly HarmKind[];
 }
 
-export interface Case {
+/** What makes the servers' machine weaker than the one on which the check runs. */
+export interface Machine {
+  /** The time that each sync of a file takes. Without it, the servers do not sync. */
+  readonly syncMs?: number | undefined;
+
+  /** The part of a core that each server has after the preparation. */
+  readonly cpuShare?: number | undefined;
+}
+
+export interface Case extends Machine {
   /** Selects the case on the command line. */
   readonly name: string;
 

@@ -42,6 +42,9 @@ const SHORT_SESSION_TIMEOUT_MS = 10_000;
 /** During the preparation, only this many clients connect at the same time. */
 const JOINING_AT_ONCE = 25;
 
+/** Each group waits for several syncs of the disk, so a slow disk needs larger groups. */
+const JOINING_WITH_SLOW_DISK = 250;
+
 const MAX_REQUESTS_OF_BATCH = 1000;
 const LOCK_HELD_MS = 10;
 const POLL_MS = 200;
@@ -67,11 +70,16 @@ const RELEASE_LOCK = batchOf([remove(LOCK)]);
 /** Its answer shows that the session is alive, and that its server knows of all earlier writes. */
 const SYNC = batchOf([sync("/")]);
 
+const WATCH_UNRELATED = batchOf([exists("/unrelated", true)], ErrorCode.NONODE);
+
 export function caseOfCrowd(name: string, crowd: Crowd): Case {
   return {
     name,
     what: describeCrowd(crowd),
     servers: crowd.servers,
+    ...(crowd.hasObserver && { servers: crowd.servers + 1, observer: crowd.servers + 1 }),
+    syncMs: crowd.syncMs,
+    cpuShare: crowd.cpuShare,
     settings: crowd.settings ?? [],
     ...(crowd.moment === "leader-fails" && { kills: "leader" }),
     ...(crowd.moment === "follower-fails" && { kills: "follower" }),
@@ -131,6 +139,7 @@ class CrowdLoad {
 
     await this.#createNodes();
     const joined = moment === "start" ? [] : await this.#joinCalmly();
+    const readers = await this.#joinReaders();
     if (background) await this.#startBackground(background);
 
     // Apache ZooKeeper closes the connections of all servers when it loses its leader.
@@ -145,20 +154,37 @@ class CrowdLoad {
       await this.#act(joined[index] ?? (await this.#join(index)));
     });
     await prepared;
-    if (wakesClients(moment)) await this.#changeWatchedNodes();
-    await Promise.all(acting);
+    await Promise.all([
+      wakesClients(moment) && this.#changeWatchedNodes(),
+      this.#readAtMoment(readers, joined[0]),
+      ...acting,
+    ]);
 
     if (operation.kind === "expire" || operation.kind === "close")
       await this.#untilMembersAreGone();
     this.#isDone = true;
 
     // A client learns that its session is lost only when it has connected again.
-    await inGroups(this.#sessions, async (session) => {
+    await this.#inGroups(this.#sessions, async (session) => {
       while (!session.hasEnded && (await session.send(SYNC)) === null);
     });
 
     const longestDelayMs = delays.max / 1e6;
     return { ...this.#losses, wasLate: longestDelayMs > this.#timeoutMs / 3, wrongResults: [] };
+  }
+
+  /** Maps the items a few at a time, so that this work is not itself a crowd. */
+  async #inGroups<Item, Result>(
+    items: readonly Item[],
+    map: (item: Item) => Promise<Result>,
+  ): Promise<Result[]> {
+    const size = this.#crowd.syncMs === undefined ? JOINING_AT_ONCE : JOINING_WITH_SLOW_DISK;
+
+    const results: Result[] = [];
+    for (let from = 0; from < items.length; from += size) {
+      results.push(...(await Promise.all(items.slice(from, from + size).map(map))));
+    }
+    return results;
   }
 
   #openSession(ports: readonly number[]): Session {
@@ -199,13 +225,30 @@ class CrowdLoad {
   }
 
   #joinCalmly(): Promise<Session[]> {
-    return inGroups(range(this.#crowd.clients), (index) => this.#join(index));
+    return this.#inGroups(range(this.#crowd.clients), (index) => this.#join(index));
+  }
+
+  #joinReaders(): Promise<Session[]> {
+    return this.#inGroups(range(this.#crowd.readers ?? 0), async (index) => {
+      const reader = this.#openSession(rotated(this.#survivors, index));
+      await reader.send(WATCH_UNRELATED);
+      return reader;
+    });
+  }
+
+  /** If watches fire, the readers act when the first event arrives at `watcher`. */
+  async #readAtMoment(readers: readonly Session[], watcher: Session | undefined): Promise<void> {
+    if (wakesClients(this.#crowd.moment)) {
+      while (watcher?.isConnected && watcher.events === 0) await sleep(1);
+    }
+    await Promise.all(readers.map((reader) => reader.send(WATCH_UNRELATED)));
   }
 
   /** Connects one client of the crowd, with its watches and its ephemeral nodes. */
   async #join(index: number): Promise<Session> {
-    // If a server is killed, the whole crowd is at that server. Otherwise it is spread over all.
-    const first = killsServer(this.#crowd.moment) ? [this.#target.clientPort] : [];
+    // If a server is killed, the whole crowd is at that server.
+    const { moment, isAtOneFollower } = this.#crowd;
+    const first = killsServer(moment) || isAtOneFollower ? [this.#target.clientPort] : [];
     const client = this.#openSession([...first, ...rotated(this.#survivors, index)]);
     await client.send(SYNC);
 
@@ -219,11 +262,11 @@ class CrowdLoad {
     const batch = batchOfRequests({ kind, outstanding, count: outstanding, size: 1 }, BUSY);
 
     const watch = batchOf([setWatches2(0, [[], [], [], [], [BUSY]])]);
-    await inGroups(range(watchers), (index) =>
+    await this.#inGroups(range(watchers), (index) =>
       this.#openSession(rotated(this.#survivors, index)).send(watch),
     );
 
-    const sessions = await inGroups(range(clients), async (index) => {
+    const sessions = await this.#inGroups(range(clients), async (index) => {
       const session = this.#openSession(rotated(this.#survivors, index));
       await session.send(SYNC);
       return session;
@@ -242,21 +285,25 @@ class CrowdLoad {
     const changes = watchedPaths(watches!).map((path) =>
       watches!.kind === "children" ? remove(path) : setData(path, "changed"),
     );
-    await this.#owner.send(batchOf(moment === "multi" ? [multi(changes)] : changes));
+    const batch = batchOf(moment === "multi" ? [multi(changes)] : changes);
+    for (const _ of range(watches!.rounds ?? 1)) await this.#owner.send(batch);
   }
 
   /** The part of one client in the moment. */
   async #act(client: Session): Promise<void> {
     const { moment, watches } = this.#crowd;
+    const { connections } = client;
     if (moment === "reconnect") client.reconnect();
     if (wakesClients(moment)) await client.untilEvents(1);
 
     await this.#operate(client);
 
-    // One-time watches that have fired are not set again after a disconnection.
-    if (wakesClients(moment)) {
+    // A client that was disconnected may have missed events, and that loss is counted already.
+    // One-time watches that have fired are not set again after a later disconnection.
+    if (wakesClients(moment) && client.connections === connections) {
       client.setWatches = null;
-      await client.untilEvents(watches!.kind === "children" ? 1 : watches!.nodes);
+      const { kind, nodes, rounds = 1 } = watches!;
+      await client.untilEvents(kind === "children" ? 1 : nodes * rounds);
     }
   }
 
@@ -368,16 +415,4 @@ function setWatchesOf(watches: Watches, zxid: number): RawRequest {
 /** The same ports, beginning with another one for each index. */
 function rotated(ports: readonly number[], index: number): number[] {
   return ports.map((_, at) => ports[(at + index) % ports.length]!);
-}
-
-/** Maps the items a few at a time, so that this work is not itself a crowd. */
-async function inGroups<Item, Result>(
-  items: readonly Item[],
-  map: (item: Item) => Promise<Result>,
-): Promise<Result[]> {
-  const results: Result[] = [];
-  for (let from = 0; from < items.length; from += JOINING_AT_ONCE) {
-    results.push(...(await Promise.all(items.slice(from, from + JOINING_AT_ONCE).map(map))));
-  }
-  return results;
 }

@@ -1,7 +1,7 @@
 /** The description of a crowd, and the generator that draws one from a seed. */
 
 import { Random } from "../../src/testing/random.ts";
-import type { KnownFault } from "./case.ts";
+import type { KnownFault, Machine } from "./case.ts";
 
 /** What makes all clients act at the same time. */
 export const MOMENTS = {
@@ -45,6 +45,9 @@ export interface Watches {
   /** "children" and "recursive" are one watch on the parent. The others are one for each node. */
   readonly kind: "data" | "children" | "persistent" | "recursive";
   readonly nodes: number;
+
+  /** How often they are all changed; default: once. It is for watches that fire repeatedly. */
+  readonly rounds?: number;
 }
 
 /** Other clients, which keep the servers busy before and during the moment. */
@@ -57,7 +60,7 @@ export interface Background {
   readonly watchers?: number;
 }
 
-export interface Crowd {
+export interface Crowd extends Machine {
   readonly servers: 1 | 3;
   readonly clients: number;
   readonly moment: Moment;
@@ -68,6 +71,15 @@ export interface Crowd {
   readonly ephemerals?: number;
 
   readonly background?: Background | undefined;
+
+  /** The number of further clients, which each have an unrelated watch, and read at the moment. */
+  readonly readers?: number;
+
+  /** Whether there is also an observer, which takes its part of the clients. */
+  readonly hasObserver?: boolean;
+
+  /** Whether the whole crowd is at one follower. Otherwise it is spread over all servers. */
+  readonly isAtOneFollower?: boolean;
 
   /** Whether all these clients use TLS. */
   readonly tls?: boolean;
@@ -103,10 +115,25 @@ const MAX_CLIENTS = 10_000;
 /** One process plays all clients, and it needs some ms for each handshake. */
 const MAX_TLS_CLIENTS = 1500;
 
+/** That process could not bring more clients back within a short session timeout. */
+const MAX_SHORT_SESSIONS = 4000;
+
 const MAX_REQUESTS_OF_CLIENT = 1000;
 const MAX_WATCHED_NODES = 1000;
 const MAX_CHILDREN = 50_000;
 const MAX_CREATES_OF_MULTI = 10_000;
+
+const MAX_READERS = 1000;
+const MAX_WATCHERS_OF_WRITER = 2000;
+
+/** The usual machine, one with a slow disk, and a throttled container. */
+const MACHINES: readonly Machine[] = [{}, {}, { syncMs: 400 }, { cpuShare: 0.2 }];
+
+/** A weak machine gets this part of the clients and of their requests, so that it can keep up. */
+const WEAK_MACHINE_SCALE = 0.2;
+
+/** With a slow disk, a client waits for only this many writes, one after another. */
+const MAX_SLOW_ROUNDS = 5;
 
 const BACKGROUNDS: readonly Background[] = [
   { clients: 20, kind: "getData", outstanding: 10_000 },
@@ -124,34 +151,56 @@ export const killsServer = (moment: Moment): boolean =>
 /** The same seed always gives the same crowd. */
 export function drawCrowd(seed: number): Crowd {
   const random = Random.of(seed, "crowd");
-  const clients = drawSize(random, 10, MAX_CLIENTS);
+  const machine = random.pick(MACHINES);
+  const scale = scaleOf(machine);
+  const clients = drawSize(random, 10, MAX_CLIENTS * scale);
   const moment = random.pick(Object.keys(MOMENTS) as Moment[]);
-  const operation = drawOperation(random, clients);
+  const operation = drawOperation(random, clients, machine);
+  const servers = killsServer(moment) || random.chance(0.5) ? 3 : 1;
 
   // The check sees that sessions have expired when their nodes are gone.
   const hasEphemerals = operation.kind === "expire" || random.chance(0.5);
+  const maxEphemerals = Math.min(100, (MAX_WORK.nodes * scale) / clients);
+
+  // A client that returns sets its watches again, which is much more work than firing them.
   const hasWatches = wakesClients(moment) || random.chance(0.5);
+  const maxWatches = MAX_WORK.watches * (wakesClients(moment) ? 1 : scale);
 
   return {
-    servers: killsServer(moment) || random.chance(0.3) ? 3 : 1,
+    ...machine,
+    servers,
+    hasObserver: servers === 3 && random.chance(0.3),
     clients,
     moment,
     operation,
-    watches: hasWatches ? drawWatches(random, clients) : undefined,
-    ephemerals: hasEphemerals ? drawSize(random, 1, Math.min(100, MAX_WORK.nodes / clients)) : 0,
-    background: random.chance(0.4) ? random.pick(BACKGROUNDS) : undefined,
-    tls: clients <= MAX_TLS_CLIENTS && random.chance(0.3),
+    watches: hasWatches ? drawWatches(random, maxWatches / clients) : undefined,
+    ephemerals: hasEphemerals ? drawSize(random, 1, maxEphemerals) : 0,
+    background: random.chance(0.6) ? drawBackground(random) : undefined,
+    readers: random.chance(0.4) ? drawSize(random, 100, MAX_READERS) : 0,
+    tls: clients <= MAX_TLS_CLIENTS * scale && random.chance(0.3),
+    hasShortSessions: clients <= MAX_SHORT_SESSIONS && random.chance(0.7),
   };
 }
 
-function drawWatches(random: Random, clients: number): Watches {
+function scaleOf({ syncMs, cpuShare }: Machine): number {
+  return syncMs === undefined && cpuShare === undefined ? 1 : WEAK_MACHINE_SCALE;
+}
+
+function drawBackground(random: Random): Background {
+  if (random.chance(0.5)) return random.pick(BACKGROUNDS);
+
+  const watchers = drawSize(random, 100, MAX_WATCHERS_OF_WRITER);
+  return { clients: 1, kind: "setData", outstanding: 1, watchers };
+}
+
+function drawWatches(random: Random, maxNodes: number): Watches {
   return {
     kind: random.pick(["data", "children", "persistent", "recursive"] as const),
-    nodes: drawSize(random, 1, Math.min(MAX_WATCHED_NODES, MAX_WORK.watches / clients)),
+    nodes: drawSize(random, 1, Math.min(MAX_WATCHED_NODES, maxNodes)),
   };
 }
 
-function drawOperation(random: Random, clients: number): Operation {
+function drawOperation(random: Random, clients: number, machine: Machine): Operation {
   const kind = random.weighted({
     exists: 2,
     getData: 3,
@@ -165,12 +214,15 @@ function drawOperation(random: Random, clients: number): Operation {
     nothing: 1,
   });
 
+  const part = (total: number): number => (total * scaleOf(machine)) / clients;
+  const maxRounds = machine.syncMs === undefined ? MAX_REQUESTS_OF_CLIENT : MAX_SLOW_ROUNDS;
+
   /** Draws a size and a count, so that all clients together stay within both totals. */
   const drawRequests = (totalRequests: number, totalSize = totalRequests, maxSize = 1) => {
-    const size = drawSize(random, 1, Math.min(maxSize, totalSize / clients));
-    const maxCount = Math.min(totalRequests, totalSize / size) / clients;
+    const size = drawSize(random, 1, Math.min(maxSize, part(totalSize)));
+    const maxCount = part(Math.min(totalRequests, totalSize / size));
     const count = drawSize(random, 1, Math.min(MAX_REQUESTS_OF_CLIENT, maxCount));
-    return { size, count, outstanding: random.chance(0.6) ? count : 1 };
+    return { size, count, outstanding: count > maxRounds || random.chance(0.6) ? count : 1 };
   };
 
   const { reads, readBytes, listedChildren, writes, writtenBytes, nodes } = MAX_WORK;
@@ -189,7 +241,7 @@ function drawOperation(random: Random, clients: number): Operation {
     case "multi":
       return { kind, ...drawRequests(writes, nodes, MAX_CREATES_OF_MULTI) };
     case "lock":
-      return { kind, handovers: drawSize(random, 1, Math.min(100, writes / clients)) };
+      return { kind, handovers: drawSize(random, 1, Math.min(100, maxRounds, part(writes))) };
     default:
       return { kind };
   }
@@ -209,8 +261,14 @@ export function describeCrowd(crowd: Crowd): string {
   const { servers, clients, moment, operation, watches, ephemerals, background } = crowd;
   const parts = [`${quantity(clients, "client")} of ${quantity(servers, "server")}`];
 
+  if (crowd.hasObserver) parts.push("and an observer");
+  if (crowd.syncMs) parts.push(`where a sync of the disk takes ${crowd.syncMs} ms`);
+  if (crowd.cpuShare) parts.push(`where a server has ${crowd.cpuShare} of a core`);
+  if (crowd.isAtOneFollower) parts.push("all at one follower");
+  if (crowd.hasShortSessions) parts.push("with short sessions");
   if (crowd.tls) parts.push("with TLS");
   if (watches) parts.push(`with ${watches.kind} watches on ${quantity(watches.nodes, "node")}`);
+  if (watches?.rounds) parts.push(`which change ${watches.rounds} times`);
   if (ephemerals) parts.push(`with ${quantity(ephemerals, "ephemeral node")} each`);
   parts.push(MOMENTS[moment], `and ${describeOperation(operation)}`);
 
@@ -219,6 +277,7 @@ export function describeCrowd(crowd: Crowd): string {
     parts.push(`while ${background.clients} others keep ${outstanding} ${kind} outstanding`);
     if (background.watchers) parts.push(`for ${quantity(background.watchers, "watcher")}`);
   }
+  if (crowd.readers) parts.push(`beside ${quantity(crowd.readers, "reader")} with other watches`);
   return parts.join(", ");
 }
 

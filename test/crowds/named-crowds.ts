@@ -35,6 +35,18 @@ const MANY_SESSIONS = { servers: 1, clients: 10_000, moment: "signal", ephemeral
 
 const ONE_CLIENT = { servers: 1, clients: 1, moment: "signal" } as const;
 
+const FAILOVER_BESIDE_EVENTS: Crowd = {
+  servers: 3,
+  clients: 4000,
+  moment: "follower-fails",
+  ephemerals: 1,
+  hasShortSessions: true,
+  operation: { kind: "nothing" },
+  background: { clients: 1, kind: "setData", outstanding: 1, watchers: 2000 },
+};
+
+const ON_SLOW_DISK = { servers: 3, syncMs: 400, moment: "signal", hasShortSessions: true } as const;
+
 export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   "watch-storm": WATCH_STORM,
   "watch-storm-ensemble": { ...WATCH_STORM, servers: 3 },
@@ -50,10 +62,6 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     clients: 10_000,
     moment: "reconnect",
     operation: { kind: "getData", count: 40, outstanding: 1, size: 200 },
-    knownFault: {
-      what: "A busy server accepts connections so slowly that a new client waits for many seconds.",
-      causes: ["long wait"],
-    },
   },
   "fleet-starts-tls": {
     servers: 3,
@@ -77,10 +85,6 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
 
     // As in docs/guide/clickhouse.md.
     settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
-    knownFault: {
-      what: "A long txn delays the confirmations of sessions, so other clients are disconnected.",
-      causes: ["bystanders lost connections"],
-    },
   },
   "large-writes": LARGE_WRITES,
   "large-writes-tls": { ...LARGE_WRITES, tls: true },
@@ -98,18 +102,53 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     ephemerals: 1,
     operation: { kind: "getChildren", count: 1, outstanding: 1, size: 1000, watch: true },
   },
-  "follower-fails-beside-events": {
+  "follower-fails-beside-events": FAILOVER_BESIDE_EVENTS,
+  "follower-fails-throttled": {
+    ...FAILOVER_BESIDE_EVENTS,
+    cpuShare: 0.1,
+    clients: 1500,
+    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 500 },
+  },
+  "follower-fails-tls": {
+    ...FAILOVER_BESIDE_EVENTS,
+    tls: true,
+    clients: 1000,
+    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 200 },
+  },
+  "writes-on-slow-disk": {
+    ...ON_SLOW_DISK,
+    clients: 80,
+    operation: { kind: "setData", count: 1, outstanding: 1, size: 500_000 },
+  },
+  "multis-on-slow-disk": {
+    ...ON_SLOW_DISK,
+    hasShortSessions: false,
+    clients: 40,
+    operation: { kind: "multi", count: 1, outstanding: 1, size: 10_000 },
+  },
+  "events-beside-readers": {
     servers: 3,
-    clients: 4000,
-    moment: "follower-fails",
-    ephemerals: 1,
+    cpuShare: 0.1,
+    clients: 100,
+    moment: "multi",
+    watches: { kind: "recursive", nodes: 4000 },
+    readers: 1000,
     hasShortSessions: true,
     operation: { kind: "nothing" },
-    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 2000 },
-    knownFault: {
-      what: "A server that keeps sending watch events admits returning clients too slowly.",
-      causes: ["crowd lost sessions", "crowd lost connections", "long wait"],
-    },
+  },
+  "events-throttled": { ...MILLION_WATCHES, servers: 3, cpuShare: 0.1, moment: "session-end" },
+  "shared-events": {
+    ...MILLION_WATCHES,
+    moment: "multi",
+    watches: { kind: "recursive", nodes: 5000 },
+  },
+  "follower-behind": {
+    servers: 3,
+    clients: 300,
+    isAtOneFollower: true,
+    moment: "writes",
+    watches: { kind: "recursive", nodes: 1000, rounds: 150 },
+    operation: { kind: "nothing" },
   },
   "busy-reads": {
     ...ONE_CLIENT,

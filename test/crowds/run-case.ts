@@ -11,6 +11,7 @@ import { sleep } from "../../harness/processes/until.ts";
 import { Bystanders } from "./bystanders.ts";
 import type { Case, LoadReport, Target } from "./case.ts";
 import { CaseClock } from "./case-clock.ts";
+import { CpuThrottle } from "./cpu-throttle.ts";
 import { SecurePorts } from "./secure-ports.ts";
 import { cpuClockOf, MemoryMonitor, startServers } from "./servers.ts";
 import type { Observation } from "./verdict.ts";
@@ -66,7 +67,7 @@ async function observe(
   const loadProcess = startLoad(testCase, {
     ...httpPorts,
     clientPort: portOf(loaded),
-    clientPorts: voters.map(portOf),
+    clientPorts: [leader, ...ensemble.servers.filter((server) => server !== leader)].map(portOf),
     certificates: secure?.certificates ?? null,
     electionPort: loaded.ports.election,
     quorumPort: leader.ports.quorum,
@@ -88,6 +89,7 @@ async function observe(
     });
   }
 
+  using throttle = new CpuThrottle(ensemble.servers.filter((server) => server !== victim));
   let startedMs = performance.now();
   let hasPreparation = false;
   let load: LoadReport | null = null;
@@ -98,8 +100,10 @@ async function observe(
       startedMs = performance.now();
       bystanders.restartWaits();
       if (victim === leader) bystanders.expectElection();
+      if (testCase.cpuShare !== undefined) throttle.start(testCase.cpuShare);
       await victim?.kill();
     } else {
+      throttle.stop();
       load = message as LoadReport;
       waitsUntilReport = bystanders.longestWaits();
     }

@@ -6,6 +6,7 @@ import {
   peakResidentBytes,
   residentBytes,
 } from "../../bench/load/process-usage.ts";
+import { delaySyncs } from "../../harness/processes/disk/strace.ts";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import {
   apacheLauncher,
@@ -19,11 +20,8 @@ import { MIB } from "./costs/cost.ts";
 import type { SecurePorts } from "./secure-ports.ts";
 import type { ServerMemory } from "./verdict.ts";
 
-/**
- * All clients come from one address. And a write that waits for a slow disk must not be charged
- * with the work that the server does for others meanwhile.
- */
-const SETTINGS = ["maxClientCnxns=0", "forceSync=no"];
+/** All clients come from one address. */
+const SETTINGS = ["maxClientCnxns=0"];
 
 /** The times of ZooKeeper's sample configuration. The harness has shorter ones. */
 const USUAL_TIMES = ["tickTime=2000", "initLimit=10", "syncLimit=5"];
@@ -44,16 +42,29 @@ export function startServers(
   httpPorts: HttpPorts,
   securePorts: SecurePorts | null,
 ): Promise<Ensemble> {
-  const { servers, observer, http, settings, memoryLimit } = testCase;
+  const { servers, observer, http, settings, memoryLimit, syncMs } = testCase;
   const isInContainer = memoryLimit.kind === "container";
+
+  // Only a case that asks for a slow disk should depend on the disk.
+  const disk = `forceSync=${syncMs === undefined ? "no" : "yes"}`;
+  const launcher: Launcher = (configFile) => {
+    const launch = containerLauncher(kind, testCase)(configFile);
+    return syncMs === undefined ? launch : delaySyncs(launch, syncMs);
+  };
 
   return startEnsemble({
     servers,
     kind,
     observers: observer === undefined ? [] : [observer],
-    settings: [...SETTINGS, ...USUAL_TIMES, ...(http ? httpSettings(httpPorts) : []), ...settings],
+    settings: [
+      ...SETTINGS,
+      disk,
+      ...USUAL_TIMES,
+      ...(http ? httpSettings(httpPorts) : []),
+      ...settings,
+    ],
     ownSettings: ({ id }) => securePorts?.settingsOf(id) ?? [],
-    ...(isInContainer && { launcher: containerLauncher(kind, testCase) }),
+    ...(isInContainer && { launcher }),
   });
 }
 

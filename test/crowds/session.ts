@@ -1,6 +1,7 @@
 /**
  * A well-behaved client that is cheap enough to have 10,000 of them in one process. Like the Java
- * client, it reads all answers, and returns with its session and its watches after a disconnection.
+ * client, it reads all answers, leaves a server that is silent, and returns with its session and
+ * its watches after a disconnection.
  */
 
 import type { SecureContext } from "node:tls";
@@ -13,6 +14,9 @@ import { replyError } from "./reply-error.ts";
 
 /** The Java client waits for a random time of up to a second before it tries the next server. */
 const MAX_RETRY_DELAY_MS = 1000;
+
+/** A client gives up its connection after a silence of this part of its session timeout. */
+const GIVE_UP_AFTER = 2 / 3;
 
 /** Requests that are encoded once, and can then be sent by any number of clients. */
 export interface Batch {
@@ -55,6 +59,9 @@ interface PendingBatch {
 export class Session {
   /** The number of watch events so far. */
   events = 0;
+
+  /** The number of connections that the session has had. */
+  connections = 0;
 
   /** The highest zxid in any reply. */
   lastZxid = 0;
@@ -177,6 +184,7 @@ export class Session {
 
   #use(client: TcpClient): void {
     this.#client = client;
+    this.connections++;
     this.#credentials = { sessionId: client.sessionId, passwd: client.passwd };
 
     client.onReply = (reply) => this.#onReply(reply);
@@ -185,6 +193,8 @@ export class Session {
       this.events++;
       if (this.events === this.#eventWaiter?.count) this.#eventWaiter.resolve();
     };
+
+    limitSilence(client, this.#options.timeoutMs * GIVE_UP_AFTER);
     client.onLost = () => {
       if (!this.#expectsDisconnection) this.#options.losses.disconnections++;
       this.reconnect();
@@ -220,4 +230,17 @@ export class Session {
     for (const resolve of this.#pendingPings.splice(0)) resolve();
     this.#eventWaiter?.resolve();
   }
+}
+
+/** Breaks the connection if nothing arrives for `limitMs`. */
+function limitSilence({ socket }: TcpClient, limitMs: number): void {
+  const timer = setTimeout(() => {
+    // This process may have been too busy to read what has arrived.
+    const { bytesRead } = socket;
+    setImmediate(() => {
+      if (socket.bytesRead === bytesRead) socket.destroy();
+    });
+  }, limitMs);
+
+  socket.on("data", () => timer.refresh()).on("close", () => clearTimeout(timer));
 }

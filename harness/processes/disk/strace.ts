@@ -152,6 +152,14 @@ export function traceWrites(launch: Launch, traceFile: string): Launch {
   };
 }
 
+/** Changes a launch so that each sync takes `delayMs` longer. Other system calls are not slowed. */
+export function delaySyncs(launch: Launch, delayMs: number): Launch {
+  const traced = ["-e", `trace=${DURABLE_CALLS}`, "-o", "/dev/null"];
+  const delayed = ["-e", `inject=${DURABLE_CALLS}:delay_exit=${delayMs * 1000}`];
+  const options = ["-D", "-f", "-qq", "--seccomp-bpf", ...traced, ...delayed];
+  return { ...launch, command: "strace", args: [...options, launch.command, ...launch.args] };
+}
+
 /**
  * Kills a traced server and waits until its tracer has written everything: a missing sync would
  * make durable writes look lost.
