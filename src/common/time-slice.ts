@@ -20,12 +20,12 @@ export const TXN_SLICE_MS = threshold("time for txns", 20, 0.01);
 /** A period that begins when it is first asked for, and lasts until it is renewed. */
 export class TimeSlice {
   readonly #stopwatch: Stopwatch;
-  readonly #lengthMs: Readonly<Threshold>;
+  readonly #lengthMs: Pick<Threshold, "value">;
 
   /** The stopwatch's reading at which the slice is over; null if it has not begun. */
   #endMs: number | null = null;
 
-  constructor(stopwatch: Stopwatch, lengthMs: Readonly<Threshold>) {
+  constructor(stopwatch: Stopwatch, lengthMs: Pick<Threshold, "value">) {
     this.#stopwatch = stopwatch;
     this.#lengthMs = lengthMs;
   }

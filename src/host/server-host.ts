@@ -13,6 +13,7 @@ import { messageOf } from "../common/errors.ts";
 import type { Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { onProgress } from "../common/progress.ts";
+import { TimeSlice } from "../common/time-slice.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
@@ -63,6 +64,9 @@ export interface HostedServer extends RunningServer {
  * a longer turn would fill V8's young generation and survive its collection.
  */
 const MAX_INPUTS_OF_TURN = 1024;
+
+/** For this long, the end of a turn waits while clients are connecting (decision 23). */
+const ACCEPT_SLICE_MS = { value: 20 };
 
 const INTERNAL_ERROR_EXIT_CODE = 2;
 
@@ -254,11 +258,12 @@ class ServerHost {
   /** Inputs that arrived while the server was processing another one. */
   #waitingInputs: Input[] = [];
 
-  #isTurnEndDue = false;
+  /** Set from the first input of a turn until its end. */
+  #turnEnd: NodeJS.Immediate | undefined;
+
   #inputsOfTurn = 0;
 
-  /** Whether a client has connected in the last whole turn of the event loop. */
-  #hadAccepted = false;
+  readonly #acceptSlice = new TimeSlice(environment.monotonicMs, ACCEPT_SLICE_MS);
 
   /**
    * Whether effects are being performed. An input that one of them causes must not end the turn
@@ -388,36 +393,40 @@ class ServerHost {
 
     this.#inputsOfTurn++;
     if (this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#isPerforming) {
-      this.#endTurnEarly();
-    } else if (!this.#isTurnEndDue) {
-      this.#isTurnEndDue = true;
+      this.#endTurn();
+      this.#fireDueTimers();
+    } else {
       // Runs after the poll phase, when every socket that was readable in this turn has been read.
-      setImmediate(this.#endTurnOfLoop);
+      this.#turnEnd ??= setImmediate(this.#endTurnUnlessAccepting);
     }
   };
 
-  readonly #endTurnOfLoop = (): void => {
-    if (!this.#isTurnEndDue) return;
-
-    this.#hadAccepted = this.#sockets.takeHasAccepted();
-    this.#endTurn({ hasAccepted: this.#hadAccepted });
+  /**
+   * Node accepts only one connection in each iteration of its event loop. If each iteration were a
+   * busy turn, the sessions of a fleet that returns would expire in the kernel's queue. So the turn
+   * goes on while connections keep coming. These further iterations are short, because nothing is
+   * sent in them, and the server gets no new time for its work.
+   */
+  readonly #endTurnUnlessAccepting = (): void => {
+    if (this.#sockets.takeHasAccepted() && !this.#acceptSlice.isOver()) {
+      this.#turnEnd = setImmediate(this.#endTurnUnlessAccepting);
+    } else {
+      this.#endTurn();
+    }
   };
 
-  /** The listening socket may not have had its turn yet, so newcomers may still be waiting. */
-  #endTurnEarly(): void {
-    this.#endTurn({ hasAccepted: this.#hadAccepted });
-    this.#fireDueTimers();
-  }
-
   /** Lets the server flush its buffers, and performs all effects of the turn. */
-  #endTurn({ hasAccepted }: { readonly hasAccepted: boolean }): void {
+  #endTurn(): void {
     if (this.#hasExited) return;
-    this.#isTurnEndDue = false;
+
+    clearImmediate(this.#turnEnd);
+    this.#turnEnd = undefined;
+    this.#acceptSlice.renew();
     this.#inputsOfTurn = 0;
 
     this.#isStepping = true;
     try {
-      this.#server.step({ type: "TURN_ENDED", hasAccepted }, this.#effects);
+      this.#server.step({ type: "TURN_ENDED" }, this.#effects);
     } catch (error) {
       this.#crash(error);
       return;

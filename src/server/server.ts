@@ -303,7 +303,7 @@ export class Server implements OperatedServer {
       case "SOCKET_DATA":
         return this.#data(input.socket, input.chunk, effects);
       case "TURN_ENDED":
-        return this.#endTurn(effects, input);
+        return this.#endTurn(effects, { isLast: false });
       case "DISK_DONE":
         return this.#diskDone(input);
       case "DISK_FAILED":
@@ -368,7 +368,7 @@ export class Server implements OperatedServer {
   }
 
   /** All inputs of this turn have been processed: sends and writes what they have produced. */
-  #endTurn(effects: Effects, { hasAccepted = false, isLast = false }): void {
+  #endTurn(effects: Effects, { isLast }: { readonly isLast: boolean }): void {
     // Time limits are checked only now, after all data that has arrived was read. A peer must not
     // count as silent if its message was waiting in a buffer because this process was busy.
     if (this.#tickedMs !== null) this.#tick(this.#tickedMs);
@@ -376,7 +376,7 @@ export class Server implements OperatedServer {
 
     // These may still propose txns, so they come before the links and the log.
     if (!isLast) this.member.continueWork();
-    this.service.flush(effects, { hasAccepted });
+    this.service.flush(effects);
     this.transfer.progress();
 
     if (!isLast && this.member.hasWorkLeft) askForTurn(effects);

@@ -71,10 +71,9 @@ export type Input =
   | { readonly type: "LISTEN_FAILED"; readonly port: ListenPort; readonly error: string }
   /**
    * All inputs of this turn of the event loop have been passed. The server now sends what it has
-   * collected during the turn: replies, proposals and log records. `hasAccepted`: a client port has
-   * taken a connection in this turn, perhaps one whose TLS handshake is still to come.
+   * collected during the turn: replies, proposals and log records.
    */
-  | { readonly type: "TURN_ENDED"; readonly hasAccepted?: boolean }
+  | { readonly type: "TURN_ENDED" }
   /** An operator requests a snapshot. */
   | { readonly type: "SNAPSHOT_ORDERED" }
   /** An operator wants this follower to lead instead of this server. */

@@ -176,7 +176,7 @@ export class Sockets {
     const accepted: OnAccepted = (socket, tls) => this.#accept(port, socket, tls);
     const server = this.#options.transports[port].server(accepted, this.#onData);
 
-    // With TLS, `accepted` is called only after the handshake, which needs short turns too.
+    // With TLS, `accepted` is called only after the handshake, which is part of accepting too.
     const noteNewcomer = (): void => {
       this.#hasAccepted ||= isForClients(port);
     };

@@ -162,6 +162,7 @@ export class TlsTransport implements Transport {
 
     const server = sharedBufferServer((socket: NewSocket) => {
       socket.isUndecided = true;
+      waiting.connectionAccepted();
       handshakes.opened(socket, silenceMs);
     }, receive);
     return server;
@@ -241,13 +242,25 @@ interface NewSocket extends Socket {
   hello?: Buffer | undefined;
 }
 
-/** Begins one handshake in each turn of the event loop, for the socket that was added last. */
+/**
+ * Begins one handshake in each iteration of the event loop, for the socket that was added last.
+ *
+ * The kernel hands out its oldest connection first, and Node takes one in each iteration. So the
+ * newest is known only when the kernel's queue is empty, and no handshake begins before that.
+ */
 class WaitingHellos {
   readonly #sockets: NewSocket[] = [];
   readonly #begin: (socket: NewSocket) => void;
 
+  /** Whether a connection was accepted since the last look, so that newer ones may follow. */
+  #isAccepting = false;
+
   constructor(begin: (socket: NewSocket) => void) {
     this.#begin = begin;
+  }
+
+  connectionAccepted(): void {
+    this.#isAccepting = true;
   }
 
   add(socket: NewSocket): void {
@@ -262,7 +275,9 @@ class WaitingHellos {
     while (sockets[0]?.destroyed) sockets.shift();
     while (sockets.at(-1)?.destroyed) sockets.pop();
 
-    const newest = sockets.pop();
+    const newest = this.#isAccepting ? undefined : sockets.pop();
+    this.#isAccepting = false;
+
     if (sockets.length > 0) setImmediate(this.#beginNext);
     if (newest !== undefined) this.#begin(newest);
   };

@@ -321,15 +321,14 @@ export class ClientService {
    * Ends a turn: resumes paused connections, and passes the turn's output to the sockets. To be
    * called before the upstream sends what it has collected, because resumed connections may submit
    * requests.
-   * @param hasAccepted whether a client has connected in this turn
    */
-  flush(effects: Effects, { hasAccepted = false } = {}): void {
+  flush(effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
     const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     const hasSyncsLeft = this.#requests.continueSyncs();
-    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive, { hasAccepted });
+    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
     const hasEventsLeft = this.#notifications.continueBacklog();
 
     // A client for which a watch event was left out must be disconnected before any output is sent.

@@ -97,7 +97,6 @@ export class SimHost {
   /** The effects of the current turn. */
   #effects: Effects = [];
   #isTurnEndScheduled = false;
-  #hasAccepted = false;
   #isKilled = false;
 
   /** Inputs that arrived during a pause; null if not paused. */
@@ -164,8 +163,7 @@ export class SimHost {
     if (this.#isKilled) return;
 
     this.#isTurnEndScheduled = false;
-    this.#step({ type: "TURN_ENDED", hasAccepted: this.#hasAccepted });
-    this.#hasAccepted = false;
+    this.#step({ type: "TURN_ENDED" });
 
     // An effect can cause new inputs, whose effects belong to the next turn, or end the process.
     const effects = this.#effects;
@@ -181,7 +179,6 @@ export class SimHost {
     this.#nextAccepted += 2;
     if (stream !== null) this.#streams.set(socket, stream);
     this.peers.set(socket, peer);
-    this.#hasAccepted ||= port === "client";
 
     this.input({
       type: "SOCKET_ACCEPTED",

@@ -11,7 +11,6 @@
  * - A few *small* requests, such as a ping, do not join the line (small-requests.ts).
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
- * - While *newcomers* are connecting, all of this stops for short periods (newcomers.ts).
  *
  * docs/decisions/0023-a-turn-is-bounded-by-the-clock.md gives the reasons.
  */
@@ -28,7 +27,6 @@ import type { PendingRequest } from "../connection/request-queue.ts";
 import { MIN_PREFETCH_BYTES, type Reads } from "../read/reads.ts";
 import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../request-kinds.ts";
 import type { ServingOptions } from "../serving-options.ts";
-import { Newcomers } from "./newcomers.ts";
 import { RequestLimits } from "./request-limits.ts";
 import { hasOnlySmallRequests } from "./small-requests.ts";
 
@@ -87,16 +85,12 @@ export class Scheduler {
   readonly #reads: Reads;
   readonly #executor: Executor;
   readonly #slice: TimeSlice;
-  readonly #newcomers: Newcomers;
 
   /** The paused connections, in the order in which they will be resumed. */
   #line: ClientConnection[] = [];
 
   /** Whether a connection in the line waits for nothing but its share. */
   #isShareAwaited = false;
-
-  /** Connections with small requests in the newcomers' period. They are served first after it. */
-  #small: ClientConnection[] = [];
 
   /** The answers of this slice, in bytes. Sending them takes time too, but only after the turn. */
   #outputBytes = 0;
@@ -107,7 +101,6 @@ export class Scheduler {
     this.#reads = reads;
     this.#executor = executor;
     this.#slice = new TimeSlice(options.stopwatch, SLICE_MS);
-    this.#newcomers = new Newcomers(options.stopwatch);
     this.limits = new RequestLimits(options.config, options.counters);
   }
 
@@ -116,15 +109,12 @@ export class Scheduler {
     if (connection.account.isBeingRead || !this.#executor.accepts(connection)) return;
 
     const nowMs = this.#options.stopwatch();
-    const isUsedUp = this.#isSliceUsedUp(nowMs);
-    const isCrowded = isUsedUp || this.#isShareAwaited;
+    const isCrowded = this.#isSliceUsedUp(nowMs) || this.#isShareAwaited;
 
     if (!isCrowded || !this.#hasRequestToPostpone(connection)) {
       this.#serve(connection, nowMs + SLICE_MS.value / MIN_SHARES);
     } else if (!this.#isCheap(connection)) {
       this.#awaitShare(connection);
-    } else if (isUsedUp && this.#newcomers.comeFirst) {
-      this.#pause(connection, this.#small);
     } else {
       this.#serve(connection, Number.POSITIVE_INFINITY);
     }
@@ -141,7 +131,7 @@ export class Scheduler {
     connection.account.deferred = request;
 
     if (this.#executor.mustWait(connection, request)) {
-      this.#pause(connection, this.#line);
+      this.#pause(connection);
     } else {
       this.#awaitShare(connection);
     }
@@ -150,26 +140,14 @@ export class Scheduler {
   /**
    * Serves the line. `markActive` is called for each client that is resumed, because its pings were
    * unread like its other requests.
-   * @param hasAccepted whether a client has connected in this turn, so that more may be waiting
    * @returns whether another turn must be scheduled
    */
-  endTurn(
-    markActive: (connection: ClientConnection) => void,
-    { hasAccepted }: { readonly hasAccepted: boolean },
-  ): boolean {
-    this.#newcomers.endTurn({ hasAccepted });
+  endTurn(markActive: (connection: ClientConnection) => void): boolean {
+    this.#renewSlice();
+    this.#serveLine(markActive);
+    this.#renewSlice();
 
-    // During the turns for newcomers, the line gets only what is left of the last slice.
-    if (this.#newcomers.comeFirst) {
-      this.#serveLine(markActive);
-    } else {
-      this.#serveSmall(markActive);
-      this.#renewSlice();
-      this.#serveLine(markActive);
-      this.#renewSlice();
-    }
-
-    return this.#isShareAwaited || this.#small.length > 0 || this.limits.needsRound;
+    return this.#isShareAwaited || this.limits.needsRound;
   }
 
   /**
@@ -178,7 +156,7 @@ export class Scheduler {
    * taken its answers may be dead, so its socket is read again to find out.
    */
   tick(markActive: (connection: ClientConnection) => void): void {
-    for (const connection of [...this.#small, ...this.#line]) {
+    for (const connection of this.#line) {
       if (!isPaused[connection.state]) continue;
 
       if (!connection.isSlowReader) {
@@ -205,7 +183,6 @@ export class Scheduler {
   /** All connections have been dropped. */
   clear(): void {
     this.#line = [];
-    this.#small = [];
     this.#isShareAwaited = false;
   }
 
@@ -229,22 +206,6 @@ export class Scheduler {
   #isCheap(connection: ClientConnection): boolean {
     if (this.#executor.isFarBehind(connection)) return false;
     return hasOnlySmallRequests(connection.decoder, this.#options.database.tree);
-  }
-
-  #serveSmall(markActive: (connection: ClientConnection) => void): void {
-    if (this.#small.length === 0) return;
-
-    for (const connection of this.#small.splice(0)) {
-      if (!isPaused[connection.state]) continue;
-
-      // More may have arrived before the pause took effect.
-      if (this.#isCheap(connection)) {
-        markActive(connection);
-        this.#resume(connection, Number.POSITIVE_INFINITY);
-      } else {
-        this.#line.push(connection);
-      }
-    }
   }
 
   /** Resumes paused connections, one after another, until the slice is used up. */
@@ -295,7 +256,7 @@ export class Scheduler {
 
   // ---- pausing and resuming
 
-  #pause(connection: ClientConnection, list: ClientConnection[]): void {
+  #pause(connection: ClientConnection): void {
     if (!canBePaused[connection.state]) return;
 
     // If the connection is paused again at once, its unread requests have waited since before.
@@ -303,11 +264,11 @@ export class Scheduler {
     account.waitingSinceMs = Math.min(account.waitingSinceMs, this.#executor.nowMs);
 
     this.#connections.step(connection, "PAUSED");
-    list.push(connection);
+    this.#line.push(connection);
   }
 
   #awaitShare(connection: ClientConnection): void {
-    this.#pause(connection, this.#line);
+    this.#pause(connection);
     this.#isShareAwaited = true;
   }
 
@@ -357,7 +318,7 @@ export class Scheduler {
 
     this.limits.endUpload(connection);
     this.#endShareIfOver(connection, untilMs);
-    if (this.limits.isExceededBy(connection)) this.#pause(connection, this.#line);
+    if (this.limits.isExceededBy(connection)) this.#pause(connection);
   }
 
   /** @throws JuteError if the client sends something that is not a request */
@@ -373,7 +334,7 @@ export class Scheduler {
     // The first request is not prefetched, because usually there is no other.
     for (let framesToPrefetch = 1; executor.accepts(connection); framesToPrefetch--) {
       if (limits.isFull && canBePaused[connection.state]) {
-        this.#pause(connection, this.#line);
+        this.#pause(connection);
         return;
       }
 
@@ -402,7 +363,7 @@ export class Scheduler {
         lookupsLeft = LOOKUPS_PER_READING.value;
         this.#endShareIfOver(connection, untilMs);
       }
-      if (limits.isExceededBy(connection)) this.#pause(connection, this.#line);
+      if (limits.isExceededBy(connection)) this.#pause(connection);
     }
   }
 
@@ -432,7 +393,7 @@ export class Scheduler {
 
     if (!isComplete) {
       connection.inputExhausted();
-      if (!limits.beginUpload(connection)) this.#pause(connection, this.#line);
+      if (!limits.beginUpload(connection)) this.#pause(connection);
       return false;
     }
 
