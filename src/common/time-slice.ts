@@ -13,7 +13,7 @@ export type Stopwatch = () => number;
 
 /**
  * The time in ms that a turn has for preparing txns, and the same again for applying them, and for
- * their watch events. Ordinary batches fit into it, and are not divided.
+ * answering syncs. Ordinary batches fit into it, and are not divided.
  */
 export const TXN_SLICE_MS = threshold("time for txns", 20, 0.01);
 

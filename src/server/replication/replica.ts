@@ -201,7 +201,7 @@ export class Replica implements RoleState {
   }
 
   hasTime(): boolean {
-    return !this.#service.isBehindWithEvents && !this.#slice.isOver();
+    return !this.#slice.isOver();
   }
 
   /** Applies a committed txn that is given as an entry, as on a learner. */

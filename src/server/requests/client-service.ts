@@ -170,14 +170,7 @@ export class ClientService {
     // Requests and sessions.
     this.keeper = config.keeperExtensions ? new KeeperFeatures(config) : null;
     const reads = this.#createReads();
-    this.#requests = new Requests(
-      options,
-      this.#connections,
-      reads,
-      notifications,
-      this.#logins,
-      this.keeper,
-    );
+    this.#requests = new Requests(options, this.#connections, reads, this.#logins, this.keeper);
     this.leases = new Leases(options, this.#connections);
 
     const confirmBeforeMove = (connection: ClientConnection): void => {
@@ -329,7 +322,6 @@ export class ClientService {
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     const hasSyncsLeft = this.#requests.continueSyncs();
     const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
-    const hasEventsLeft = this.#notifications.continueBacklog();
 
     // A client for which a watch event was left out must be disconnected before any output is sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
@@ -348,7 +340,7 @@ export class ClientService {
     // read, and only waits for its answers.
     const hasAnswersLeft = hasWordsLeft || hasSyncsLeft || hasRequestsLeft;
     const { hasOutputLeft } = this.#connections;
-    if (hasAnswersLeft || hasEventsLeft || hasWatchesLeft || hasOutputLeft) askForTurn(effects);
+    if (hasAnswersLeft || hasWatchesLeft || hasOutputLeft) askForTurn(effects);
 
     this.memory.trafficBytes += this.watches.takeGrowth();
     this.memory.check(nowMs);
@@ -363,11 +355,6 @@ export class ClientService {
   tick(): void {
     this.#requests.scheduler.tick(this.#markActive);
     this.leases.tick();
-  }
-
-  /** Whether so many watch events wait that no further txn should be applied for now. */
-  get isBehindWithEvents(): boolean {
-    return this.#notifications.isBacklogFull;
   }
 
   /** Sends the report of active clients if it is due, and all output that need not wait. */

@@ -40,7 +40,6 @@ import {
 import { asksForFeatures, type KeeperFeatures } from "./keeper/features.ts";
 import { KeeperWrite } from "./keeper/keeper-write.ts";
 import { answerBytes } from "./read/answer-size.ts";
-import type { Notifications } from "./read/notifications.ts";
 import { isSetWatches, type Reads } from "./read/reads.ts";
 import {
   kindOf,
@@ -82,7 +81,6 @@ export class Requests implements Executor {
   readonly #options: ServingOptions;
   readonly #connections: Connections;
   readonly #reads: Reads;
-  readonly #notifications: Notifications;
   readonly #logins: Logins;
 
   /** null without `zoetrope.keeperExtensions`. */
@@ -113,14 +111,12 @@ export class Requests implements Executor {
     options: ServingOptions,
     connections: Connections,
     reads: Reads,
-    notifications: Notifications,
     logins: Logins,
     keeper: KeeperFeatures | null,
   ) {
     this.#options = options;
     this.#connections = connections;
     this.#reads = reads;
-    this.#notifications = notifications;
     this.#logins = logins;
     this.#keeper = keeper;
     this.#syncSlice = new TimeSlice(options.stopwatch, TXN_SLICE_MS);
@@ -223,14 +219,9 @@ export class Requests implements Executor {
       return true;
     }
 
-    this.#notifications.catchUp(connection);
     const hasStepsLeft = this.#reads.continueSetWatches(connection, request);
     if (!hasStepsLeft) this.#answer(connection, xid, op, bytes, start, end, receivedMs);
     return !hasStepsLeft;
-  }
-
-  isFarBehind(connection: ClientConnection): boolean {
-    return this.#notifications.isFarBehind(connection);
   }
 
   throttle(connection: ClientConnection, xid: number, op: number): void {
@@ -356,7 +347,6 @@ export class Requests implements Executor {
       return;
     }
 
-    this.#notifications.catchUp(connection);
     const size =
       keeperWrite === null
         ? writeTxnReply(connection.output(), txn, result, this.#options.database)
@@ -614,8 +604,6 @@ export class Requests implements Executor {
 
   /** Logins are answered at once, before waiting requests. */
   #login(connection: ClientConnection, bytes: Buffer, start: number, end: number): void {
-    // Whether the client may learn of an earlier change depends on who it was then.
-    this.#notifications.catchUp(connection);
     this.#logins.handleRequest(connection, bytes, start, end);
   }
 
@@ -641,8 +629,6 @@ export class Requests implements Executor {
     end: number,
     receivedMs: number,
   ): void {
-    this.#notifications.catchUp(connection);
-
     const replyXid = op === OpCode.ping ? Xid.ping : xid;
     const size = this.#reads.answer(connection, replyXid, op, bytes, start, end);
 
@@ -658,8 +644,6 @@ export class Requests implements Executor {
     code: number,
     zxid: number,
   ): void {
-    this.#notifications.catchUp(connection);
-
     const writer = connection.output();
     const size = endReply(writer, beginReply(writer, xid, zxid), code);
     this.replied(connection, op, xid, zxid, size, receivedMs);

@@ -59,7 +59,12 @@ const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
 /** Shared by all connections that have no chunks, and never modified. */
 const NO_SLABS: (Slab | null)[] = [];
-const NO_BUFFERS: readonly Buffer[] = [];
+
+/** A part of a connection's output, which lies in a buffer that other connections may send too. */
+export interface SharedRange {
+  readonly memory: Buffer;
+  readonly bytes: number;
+}
 
 /**
  * One client's connection: its chart state, its input and output, and the requests that its session
@@ -105,17 +110,6 @@ export class ClientConnection {
   /** Size of the longest answer above HIGH_WATER_BYTES that may still be unsent; otherwise 0. */
   longAnswerBytes = 0;
 
-  /**
-   * The long data and lists in the unsent output, oldest first. Other connections may send the same
-   * buffers, which `ClientMemory` then counts only once.
-   */
-  sharedAnswers: readonly Buffer[] = NO_BUFFERS;
-
-  /**
-   * The number of the first watch event that this client may not have got yet (`Notifications`).
-   */
-  nextEvent = 0;
-
   readonly #outbox: Outbox<ClientConnection>;
 
   /** null while the connection has no output to flush. */
@@ -135,6 +129,9 @@ export class ClientConnection {
   #shared: Buffer | null = null;
   #sharedFrom = 0;
   #sharedTo = 0;
+
+  /** The earlier shared ranges that may be unsent, oldest first; null if there are none. */
+  #sharedRanges: SharedRange[] | null = null;
 
   /** Memory of the output that was passed to the socket and may still be in the process. */
   #socketBytes = 0;
@@ -195,10 +192,15 @@ export class ClientConnection {
     this.#chunkBytes += to - from;
   }
 
-  /** Appends the long part of an answer without copying it. It must never change. */
-  shareAnswer(bytes: Buffer): void {
-    this.share(bytes, 0, bytes.length);
-    this.sharedAnswers = [...this.sharedAnswers, bytes];
+  /**
+   * The parts of the `heldBytes` that were not copied: watch events, long data and long lists.
+   * `ClientMemory` counts each of their buffers only once.
+   */
+  sharedRanges(): readonly SharedRange[] {
+    const earlier = this.#sharedRanges ?? [];
+    if (this.#shared === null) return earlier;
+
+    return [...earlier, { memory: this.#shared, bytes: this.#sharedTo - this.#sharedFrom }];
   }
 
   /**
@@ -284,12 +286,12 @@ export class ClientConnection {
     if (this.#drainingBytes === 0) this.#askForDrain(effects);
 
     this.#releaseWriter(writer);
-    this.#forgetSentAnswers();
+    this.#forgetSentRanges();
   }
 
   /** Discards output that was not passed to the socket. */
   discard(): void {
-    this.sharedAnswers = NO_BUFFERS;
+    this.#sharedRanges = null;
     if (this.#writer === null) return;
 
     this.#shared = null;
@@ -306,7 +308,7 @@ export class ClientConnection {
     if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
 
     this.#askForDrain(effects);
-    this.#forgetSentAnswers();
+    this.#forgetSentRanges();
   }
 
   /** Whether reading is not paused, as the command `cons` shows it. */
@@ -340,15 +342,14 @@ export class ClientConnection {
     this.#drainingBytes = this.#socketBytes;
   }
 
-  /** Keeps only the shared answers that can be among the `heldBytes`. */
-  #forgetSentAnswers(): void {
-    if (this.sharedAnswers.length === 0) return;
+  /** Keeps only the shared ranges that can be among the `heldBytes`. */
+  #forgetSentRanges(): void {
+    const ranges = this.#sharedRanges;
+    if (ranges === null) return;
 
-    let sharedBytes = this.sharedAnswers.reduce((sum, { length }) => sum + length, 0);
-    while (sharedBytes > this.heldBytes) {
-      sharedBytes -= (this.sharedAnswers[0] as Buffer).length;
-      this.sharedAnswers = this.sharedAnswers.slice(1);
-    }
+    let sharedBytes = ranges.reduce((sum, { bytes }) => sum + bytes, 0);
+    while (sharedBytes > this.heldBytes) sharedBytes -= (ranges.shift() as SharedRange).bytes;
+    if (ranges.length === 0) this.#sharedRanges = null;
   }
 
   /** Gives the shared range its place in the output, so that other output can follow it. */
@@ -368,6 +369,11 @@ export class ClientConnection {
     if (writer.offset > 0) this.#addChunk(writer.take(), writer.takenSlab);
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
     this.#addChunk(isShort ? unpooledCopy(part) : part, null);
+
+    if (!isShort) {
+      this.#sharedRanges ??= [];
+      this.#sharedRanges.push({ memory, bytes: length });
+    }
   }
 
   #addChunk(chunk: Buffer, slab: Slab | null): void {

@@ -1,9 +1,9 @@
-import type { Acl, Zxid } from "../../../../spec/vocabulary.ts";
+import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { reportProgress } from "../../../common/progress.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
 import type { EventType } from "../../../common/protocol/watch-events.ts";
 import { threshold } from "../../../common/threshold.ts";
-import { TimeSlice, TXN_SLICE_MS } from "../../../common/time-slice.ts";
 import { checkAcl } from "../../tree/acl/acl.ts";
 import { WatchTable } from "../../tree/watches/watch-table.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
@@ -19,30 +19,12 @@ const SHARED_BYTES = threshold("shared events", 32_768, 100);
 /** A client with more output than this in the current turn counts as being behind. */
 const MUCH_OUTPUT_BYTES = threshold("much output", 4096, 1);
 
-/** No txn is applied while more events than this wait behind those of the oldest txn. */
-const MAX_LATER_EVENTS = threshold("postponed events", 4096, 1);
-
-/** Catching up with more events than this takes longer than a small request. */
-const FEW_EVENTS = threshold("few events", 16, 1);
-
-/** A change whose watches have not been fired yet. */
-interface PostponedEvent {
-  readonly path: string;
-  readonly type: EventType;
-  readonly zxid: Zxid;
-
-  /** The node's ACL at the time of the change; null if ACLs are ignored. */
-  readonly acl: readonly Acl[] | null;
-}
-
 /**
  * Writes watch events to the output of client connections. An event is encoded once. It is copied
  * for the clients that keep up, and shared by those that are behind.
  *
- * One txn can fire a million watches. So events are fired only for a slice of each turn, and the
- * rest waits in a *backlog*. A client must get an event before any answer that shows the change,
- * and a watch must not fire for a change from before it was set. So before a client is answered,
- * it *catches up*: the backlog is fired for it alone, and later passes it by.
+ * A txn fires all its events while it is applied. So a client gets an event before any answer that
+ * shows the change.
  *
  * Events do not wait for a client that does not read them. It is disconnected, and learns what it
  * has missed with setWatches when it reconnects.
@@ -51,23 +33,6 @@ export class Notifications {
   readonly watches: WatchTable<ClientConnection>;
 
   readonly #options: ServingOptions;
-  readonly #slice: TimeSlice;
-
-  /** Whether this turn's time for events is used up. */
-  #isSliceOver = false;
-
-  /**
-   * Postponed events are numbered. The backlog is those from `#firstWaiting` on, and `#postponed`
-   * begins with the one whose number is `#firstKept`.
-   */
-  #postponed: PostponedEvent[] = [];
-  #firstKept = 0;
-  #firstWaiting = 0;
-
-  /**
-   * The postponed event that is being fired; null for an event of the txn that is being applied.
-   */
-  #firing: PostponedEvent | null = null;
 
   /** The current event, which is encoded once for all its watchers. */
   readonly #event = new JuteWriter();
@@ -84,64 +49,9 @@ export class Notifications {
 
   constructor(options: ServingOptions) {
     this.#options = options;
-    this.#slice = new TimeSlice(options.stopwatch, TXN_SLICE_MS);
-    this.watches = new WatchTable(
-      (watchers, type, path, zxid) => this.#notify(watchers, type, path, zxid),
-      (path, type, zxid) => this.#postpone(path, type, zxid),
+    this.watches = new WatchTable((watchers, type, path, zxid) =>
+      this.#notify(watchers, type, path, zxid),
     );
-  }
-
-  /** Writes the postponed events of this client. To be called before each of its answers. */
-  catchUp(client: ClientConnection): void {
-    const end = this.#endOfBacklog;
-    if (this.#firstWaiting === end) return;
-
-    for (let number = end - this.#lagOf(client); number < end; number++) {
-      const { path, type, zxid, acl } = this.#eventAt(number);
-      if (this.watches.fireFor(client, path, type)) {
-        this.#sendIfAllowed(client, this.#encode(type, path, zxid), acl);
-      }
-    }
-    client.nextEvent = end;
-  }
-
-  /** Whether `catchUp` may take long for this client. */
-  isFarBehind(client: ClientConnection): boolean {
-    const lag = this.#lagOf(client);
-    if (lag <= FEW_EVENTS.value) return false;
-
-    // Looking at an event is much quicker than sending it, and a bystander has few watches.
-    return lag > MAX_LATER_EVENTS.value || this.watches.mayGetMoreThan(client, FEW_EVENTS.value);
-  }
-
-  /** Whether further txns should wait, so that writers cannot get ever further ahead of events. */
-  get isBacklogFull(): boolean {
-    const probe = this.#endOfBacklog - 1 - MAX_LATER_EVENTS.value;
-    if (probe <= this.#firstWaiting) return false;
-
-    return this.#eventAt(probe).zxid !== this.#eventAt(this.#firstWaiting).zxid;
-  }
-
-  /** Fires postponed events for the rest of this turn's slice. Returns whether some are left. */
-  continueBacklog(): boolean {
-    if (this.#postponed.length === 0) return false;
-
-    const hasCaughtUp = (client: ClientConnection) => client.nextEvent > this.#firstWaiting;
-    for (; this.#firstWaiting < this.#endOfBacklog && !this.#slice.isOver(); this.#firstWaiting++) {
-      const event = this.#eventAt(this.#firstWaiting);
-      this.#firing = event;
-      this.watches.fire(event.path, event.type, event.zxid, hasCaughtUp);
-    }
-    this.#firing = null;
-
-    // Removing the fired events copies the others, so it is done only when those are fewer.
-    const fired = this.#firstWaiting - this.#firstKept;
-    if (2 * fired >= this.#postponed.length) {
-      this.#postponed = this.#postponed.slice(fired);
-      this.#firstKept = this.#firstWaiting;
-    }
-
-    return this.#postponed.length > 0;
   }
 
   /** A client that has reconnected missed this event. */
@@ -151,63 +61,28 @@ export class Notifications {
 
   /** Calls `disconnect` for each client in `overflowed`. */
   endTurn(disconnect: (watcher: ClientConnection, reason: string) => void): void {
-    this.#slice.renew();
-    this.#isSliceOver = false;
     if (this.overflowed.size === 0) return;
 
     for (const [watcher, reason] of this.overflowed) disconnect(watcher, reason);
     this.overflowed.clear();
   }
 
-  get #endOfBacklog(): number {
-    return this.#firstKept + this.#postponed.length;
-  }
-
-  #eventAt(number: number): PostponedEvent {
-    return this.#postponed[number - this.#firstKept] as PostponedEvent;
-  }
-
-  /** The number of postponed events that may concern this client. */
-  #lagOf(client: ClientConnection): number {
-    const lag = this.#endOfBacklog - Math.max(this.#firstWaiting, client.nextEvent);
-    return lag > 0 && this.watches.bytesOf(client) > 0 ? lag : 0;
-  }
-
-  /** A txn that is being applied has caused an event. Returns false if it can be fired now. */
-  #postpone(path: string, type: EventType, zxid: Zxid): boolean {
-    if (!this.#isSliceOver && this.#firstWaiting === this.#endOfBacklog) return false;
-
-    // A watch that is set later is not for this change, so an event without watches is dropped.
-    if (this.watches.isWatched(path, type)) {
-      this.#postponed.push({ path, type, zxid, acl: this.#currentAcl(type, path) });
-    }
-    return true;
-  }
-
-  /** The ACL for an event of the txn that is being applied. */
-  #currentAcl(type: EventType, path: string): readonly Acl[] | null {
-    const { config, database } = this.#options;
-    return config.skipAcl ? null : database.aclOfEvent(type, path);
-  }
-
   #notify(watchers: readonly ClientConnection[], type: EventType, path: string, zxid: Zxid): void {
-    const acl = this.#firing === null ? this.#currentAcl(type, path) : this.#firing.acl;
+    const { config, counters, database } = this.#options;
+    const acl = config.skipAcl ? null : database.aclOfEvent(type, path);
     const event = this.#encode(type, path, zxid);
-    this.#options.counters.watchersReached[type - 1]?.add(watchers.length);
+    counters.watchersReached[type - 1]?.add(watchers.length);
 
-    for (let i = 0; i < watchers.length; i++) this.#sendIfAllowed(watchers[i]!, event, acl);
-    this.#isSliceOver = this.#slice.isOver();
-  }
+    for (const watcher of watchers) {
+      reportProgress();
 
-  /**
-   * Only clients that may read the node are notified. Otherwise the event's path would reveal that
-   * the node exists (CVE-2024-23944).
-   */
-  #sendIfAllowed(watcher: ClientConnection, event: Buffer, acl: readonly Acl[] | null): void {
-    if (acl !== null && !checkAcl(acl, Perms.READ, watcher.login.authInfo)) return;
+      // Only clients that may read the node are notified. Otherwise the event's path would reveal
+      // that the node exists (CVE-2024-23944).
+      if (acl !== null && !checkAcl(acl, Perms.READ, watcher.login.authInfo)) continue;
 
-    this.#send(watcher, event);
-    watcher.endMessage();
+      this.#send(watcher, event);
+      watcher.endMessage();
+    }
   }
 
   #encode(type: EventType, path: string, zxid: number): Buffer {

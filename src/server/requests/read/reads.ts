@@ -688,7 +688,7 @@ function endWithLongPart(
   const length = writtenBytes + bytes.length + (statOf === null ? 0 : STAT_BYTES);
   writer.patchInt(start, length);
 
-  connection.shareAnswer(bytes);
+  connection.share(bytes, 0, bytes.length);
   if (statOf !== null) tree.writeStat(connection.output(), statOf);
 
   return length;

@@ -118,11 +118,11 @@ export class ClientMemory {
   #disconnectLargest(excessBytes: number, readers: ReadonlyMap<Buffer, number>): void {
     const { limitBytes, connections, disconnect } = this.#options;
 
-    // An answer that several clients share is divided evenly among them.
+    // A buffer that several clients share is divided evenly among them.
     const clients = Array.from(connections(), (connection) => {
       let ofOthers = 0;
-      for (const answer of connection.sharedAnswers) {
-        ofOthers += answer.length * (1 - 1 / (readers.get(answer) as number));
+      for (const { memory, bytes: sharedBytes } of connection.sharedRanges()) {
+        ofOthers += sharedBytes - memory.length / (readers.get(memory) as number);
       }
       return { connection, bytes: Math.ceil(this.usedBy(connection) - ofOthers) };
     });
@@ -139,7 +139,7 @@ export class ClientMemory {
   }
 
   /**
-   * Adds up all connections. A long answer that several of them send from the same buffer
+   * Adds up all connections. A buffer from which several of them send answers or events
    * counts once. `readers` is filled with the number of connections that have each such buffer.
    */
   #sum(readers: Map<Buffer, number>): ClientMemoryUsage {
@@ -151,10 +151,12 @@ export class ClientMemory {
       totalBytes += bytes;
       largestBytes = Math.max(largestBytes, bytes);
 
-      for (const answer of connection.sharedAnswers) {
-        const others = readers.get(answer) ?? 0;
-        readers.set(answer, others + 1);
-        if (others > 0) totalBytes -= answer.length;
+      for (const { memory, bytes: sharedBytes } of connection.sharedRanges()) {
+        const others = readers.get(memory) ?? 0;
+        readers.set(memory, others + 1);
+
+        totalBytes -= sharedBytes;
+        if (others === 0) totalBytes += memory.length;
       }
     }
 

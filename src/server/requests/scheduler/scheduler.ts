@@ -71,9 +71,6 @@ export interface Executor {
 
   /** Refuses the next request, which has waited longer than `throttledOpWaitTime`. */
   throttle(connection: ClientConnection, xid: number, op: number): void;
-
-  /** Whether many watch events must be written before the connection can get any answer. */
-  isFarBehind(connection: ClientConnection): boolean;
 }
 
 /** One object schedules all connections of a server. */
@@ -204,7 +201,6 @@ export class Scheduler {
   }
 
   #isCheap(connection: ClientConnection): boolean {
-    if (this.#executor.isFarBehind(connection)) return false;
     return hasOnlySmallRequests(connection.decoder, this.#options.database.tree);
   }
 

@@ -47,8 +47,6 @@ export type WatchSink<W> = (
   zxid: Zxid,
 ) => void;
 
-type Exemption<W> = ((watcher: W) => boolean) | null;
-
 const NO_PATHS: readonly string[] = [];
 
 // Bits of a registration: one per kind. The standard watches, DATA and CHILD, fire only once.
@@ -94,16 +92,9 @@ export function weightOf(path: string): number {
   return 1 + (path.length >>> 6);
 }
 
-/**
- * Called before an event is passed to the sink. It returns true to take the event over, and must
- * then `fire` it later, in its order.
- */
-export type Postpone = (path: string, type: EventType, zxid: Zxid) => boolean;
-
 /** All watches of one server. W is the type of the watchers. */
 export class WatchTable<W extends object> implements WatchTriggers {
   readonly #sink: WatchSink<W>;
-  readonly #postpone: Postpone;
   #records = new WatchRecords<W>(bytesOfBits);
 
   /**
@@ -130,9 +121,8 @@ export class WatchTable<W extends object> implements WatchTriggers {
   /** Number of calls of `add` since the last `takeGrowth`. */
   #added = 0;
 
-  constructor(sink: WatchSink<W>, postpone: Postpone = () => false) {
+  constructor(sink: WatchSink<W>) {
     this.#sink = sink;
-    this.#postpone = postpone;
   }
 
   get isEmpty(): boolean {
@@ -230,55 +220,12 @@ export class WatchTable<W extends object> implements WatchTriggers {
     this.trigger(path, EventType.dataChanged, zxid);
   }
 
-  /** Reports one event, which is fired at once unless it is postponed. */
+  /** Passes one event to the sink, if any watch matches, and removes the one-time watches. */
   trigger(path: string, type: EventType, zxid: Zxid): void {
-    if (!this.#postpone(path, type, zxid)) this.fire(path, type, zxid, null);
-  }
-
-  /** Whether any watch is on this path, or may reach it from above. */
-  isWatched(path: string, type: EventType): boolean {
-    return this.#records.firstOfPath(path) !== 0 || this.#watchedAncestors(path, type).length > 0;
-  }
-
-  /** Whether the watcher watches more than `count` paths, or has a watch that fires repeatedly. */
-  mayGetMoreThan(watcher: W, count: number): boolean {
-    const records = this.#records;
-
-    let record = records.firstOfWatcher(watcher);
-    for (let seen = 0; record !== 0 && seen < count; seen++) {
-      if ((records.bits(record) & (PERSISTENT | RECURSIVE)) !== 0) return true;
-      record = records.nextOfWatcher(record);
-    }
-    return record !== 0;
-  }
-
-  /**
-   * Fires an event for one watcher, without the sink: removes the standard watches that it uses up.
-   * @returns whether the event reaches the watcher
-   */
-  fireFor(watcher: W, path: string, type: EventType): boolean {
-    const records = this.#records;
-    const record = records.find(watcher, path);
-    const bits = record === 0 ? 0 : records.bits(record);
-
-    if ((bits & reachedBy(type)) !== 0) {
-      this.#setBits(record, bits & ~spentBy(type));
-      return true;
-    }
-
-    const ancestors = this.#watchedAncestors(path, type);
-    return ancestors.some((above) => this.has(watcher, above, "persistentRecursive"));
-  }
-
-  /**
-   * Passes one event to the sink, if any watch matches, and removes the standard watches it fires.
-   * @param isExempt names the watchers whose watches the event must leave alone; null: none
-   */
-  fire(path: string, type: EventType, zxid: Zxid, isExempt: Exemption<W>): void {
     this.#records.startGathering();
-    this.#gather(path, reachedBy(type), type, isExempt);
+    this.#gather(path, reachedBy(type), type);
     for (const above of this.#watchedAncestors(path, type)) {
-      this.#gather(above, RECURSIVE, type, isExempt);
+      this.#gather(above, RECURSIVE, type);
     }
 
     const reached = this.#reached;
@@ -369,7 +316,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
   }
 
   /** Adds to `#reached` the watchers that have one of the kinds in `mask` on this path. */
-  #gather(path: string, mask: number, type: EventType, isExempt: Exemption<W>): void {
+  #gather(path: string, mask: number, type: EventType): void {
     const records = this.#records;
     let record = records.firstOfPath(path);
     while (record !== 0) {
@@ -377,7 +324,7 @@ export class WatchTable<W extends object> implements WatchTriggers {
       const next = records.nextOfPath(record);
       const bits = records.bits(record);
 
-      if ((bits & mask) !== 0 && !isExempt?.(records.watcher(record))) {
+      if ((bits & mask) !== 0) {
         const watcher = records.watcher(record);
         const hasLeft = this.#leaving.size > 0 && this.#leaving.has(watcher);
         if (!hasLeft && records.gatherOnce(record)) this.#reached.push(watcher);
