@@ -167,10 +167,9 @@ const STAT_BYTES = 68;
 /**
  * Skips the record of an op of a multi without creating any object, and returns the length of the
  * node's data in it.
- * @param passAcl moves the reader past the ACL of a create
  * @throws JuteError if the record is incomplete, or if a multi cannot have this type
  */
-export function skipChange(reader: JuteReader, type: number, passAcl = skipAcl): number {
+export function skipChange(reader: JuteReader, type: number): number {
   reader.skip(); // path
 
   switch (type) {
@@ -199,7 +198,7 @@ export function skipChange(reader: JuteReader, type: number, passAcl = skipAcl):
     case OpCode.createTTL:
     case KeeperOpCode.createIfNotExists: {
       const dataBytes = Math.max(0, reader.skip());
-      passAcl(reader);
+      skipAcl(reader);
       reader.int(); // flags
       if (type === OpCode.createTTL) reader.clampedLong();
       return dataBytes;

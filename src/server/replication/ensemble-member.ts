@@ -26,6 +26,7 @@ import { bracketed, type ServerSpec } from "../config/ensemble/server-address.ts
 import type { Storage, StorageListener } from "../persistence/storage.ts";
 import type { LoggedTxn } from "../persistence/storage-facts.ts";
 import type { ClientService } from "../requests/client-service.ts";
+import { writeBudgetOf } from "../requests/scheduler/request-limits.ts";
 import { Prepare } from "../requests/write/prepare.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
 import {
@@ -616,6 +617,7 @@ export class EnsembleMember {
       service,
       environment,
       slice: this.#options.prepareSlice,
+      writeBudgetBytes: writeBudgetOf(config),
       counters,
       logger,
       unexpected,

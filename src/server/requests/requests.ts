@@ -54,7 +54,6 @@ import { SMALL_BYTES } from "./scheduler/small-requests.ts";
 import type { ServingOptions } from "./serving-options.ts";
 import type { Upstream } from "./upstream.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
-import { hiddenBytesOf } from "./write/write-size.ts";
 
 const { events } = writeTable;
 
@@ -196,9 +195,7 @@ export class Requests implements Executor {
 
     // A write waits for earlier syncs. Its commit could overtake them, and a read between the two
     // would then see it.
-    if (kindOf(request.op) === RequestKind.write) {
-      return queue.syncs > 0 || !limits.hasRoomForWrite(request);
-    }
+    if (kindOf(request.op) === RequestKind.write) return queue.syncs > 0;
 
     // A queued read is answered all at once, so a long one stays out of the queue.
     if (queue.head === null) return false;
@@ -584,8 +581,8 @@ export class Requests implements Executor {
       request.keeperWrite = KeeperWrite.of(request.op, request.bytes, request.start, request.end);
     }
 
-    const { tree } = this.#options.database;
-    request.chargeBytes += hiddenBytesOf(request, connection.login, tree);
+    // A learner sends the client's identities to the leader with each write.
+    request.chargeBytes += connection.login.identityBytes;
 
     if (this.mustWait(connection, request)) {
       this.scheduler.defer(connection, this.#copies.keep(request));

@@ -72,6 +72,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
     service: {} as PrimaryOptions["service"],
     environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],
     slice: { isOver: () => false },
+    writeBudgetBytes: Number.POSITIVE_INFINITY,
     counters,
     logger: nothing,
     unexpected: nothing,

@@ -88,6 +88,14 @@ export interface LeaderBroadcastOptions {
   hasTime?(): boolean;
 }
 
+/** The objects that a leader keeps for each op of a multi until its commit, in bytes. */
+const OP_MEMORY_BYTES = 512;
+
+/** About how much memory a proposal takes. */
+function bytesOf({ entry, txn: { body } }: Proposal): number {
+  return entry.length + (body.type === OpCode.multi ? body.txns.length * OP_MEMORY_BYTES : 0);
+}
+
 export class LeaderBroadcast {
   readonly #self: ServerId;
   readonly #options: LeaderBroadcastOptions;
@@ -103,6 +111,7 @@ export class LeaderBroadcast {
   /** The proposals that are not committed, oldest first, starting at the index `#oldest`. */
   #outstanding: Proposal[] = [];
   #oldest = 0;
+  #outstandingBytes = 0;
   #isBehind = false;
 
   #lastProposed: Zxid;
@@ -144,6 +153,7 @@ export class LeaderBroadcast {
     this.#links = [...links];
     for (const [id, zxid] of state.ackedUpTo) this.#ackedUpTo.set(id, zxid);
     this.#outstanding = [...state.outstanding];
+    this.#outstandingBytes = state.outstanding.reduce((sum, each) => sum + bytesOf(each), 0);
     this.#lastProposed = state.lastProposed;
     this.#lastOfEpoch = makeZxid(epochOf(state.lastProposed), LAST_COUNTER.value);
     this.#lastCommitted = state.lastCommitted;
@@ -174,6 +184,11 @@ export class LeaderBroadcast {
   /** The number of proposals that are not committed. */
   get outstandingCount(): number {
     return this.#outstanding.length - this.#oldest;
+  }
+
+  /** About how much memory those proposals take. */
+  get outstandingBytes(): number {
+    return this.#outstandingBytes;
   }
 
   /** The counter is exhausted: no further proposal is possible in this epoch (ZOOKEEPER-1277). */
@@ -208,6 +223,7 @@ export class LeaderBroadcast {
     );
     this.#lastProposed = proposal.zxid;
     this.#outstanding.push(proposal);
+    this.#outstandingBytes += bytesOf(proposal);
 
     // Observers have no vote, so they get the txn only with its commit.
     for (const link of this.#links) {
@@ -306,6 +322,7 @@ export class LeaderBroadcast {
     const rest = this.#outstanding.slice(this.#oldest).map(({ zxid, entry }) => ({ zxid, entry }));
     this.#outstanding = [];
     this.#oldest = 0;
+    this.#outstandingBytes = 0;
     return rest;
   }
 
@@ -325,6 +342,7 @@ export class LeaderBroadcast {
       // The bookkeeping comes first, because `deliver` may lead to new proposals.
       this.#outstanding[this.#oldest] = COMMITTED;
       this.#oldest++;
+      this.#outstandingBytes -= bytesOf(proposal);
       this.#lastCommitted = proposal.zxid;
 
       // The learners are told before the txn is delivered, so that its COMMIT precedes the answer

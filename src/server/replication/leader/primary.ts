@@ -60,6 +60,9 @@ export interface PrimaryOptions {
   /** The time of each turn in which requests become txns. */
   readonly slice: Pick<TimeSlice, "isOver">;
 
+  /** Requests wait while the txns that are not committed take this many bytes. */
+  readonly writeBudgetBytes: number;
+
   /** Called for an event that a chart does not expect in its state. */
   unexpected(chart: string, state: string, event: string): void;
 
@@ -103,8 +106,8 @@ export class Primary implements Upstream {
   readonly #containers: ContainerManager;
 
   /**
-   * The requests that wait for a later turn, or for the end of a pause, oldest first. If this role
-   * ends, their servers submit them to the next leader.
+   * The requests that wait for a later turn, for memory or for the end of a pause, oldest first. If
+   * this role ends, their servers submit them to the next leader.
    */
   #held: (() => void)[] = [];
 
@@ -185,14 +188,22 @@ export class Primary implements Upstream {
 
   /** Whether a new request must wait. It must not overtake those that are waiting. */
   #mustHold(): boolean {
-    return this.#isPaused || this.#held.length > 0 || this.#options.slice.isOver();
+    return this.#isBlocked || this.#held.length > 0 || this.#options.slice.isOver();
+  }
+
+  /**
+   * Whether requests wait for more than the next turn. The servers limit the bytes of their
+   * clients' writes, but a short request can become a long txn, as a recursive remove does.
+   */
+  get #isBlocked(): boolean {
+    return this.#isPaused || this.broadcast.outstandingBytes >= this.#options.writeBudgetBytes;
   }
 
   /** Called at the end of each turn: goes on with the requests that had to wait. */
   continueRequests(): void {
     // A held request may cause new ones, which join the end of the list.
     let count = 0;
-    while (count < this.#held.length && !this.#isPaused && !this.#options.slice.isOver()) {
+    while (count < this.#held.length && !this.#isBlocked && !this.#options.slice.isOver()) {
       (this.#held[count++] as () => void)();
     }
     if (count > 0) this.#held = this.#held.slice(count);
@@ -200,7 +211,7 @@ export class Primary implements Upstream {
 
   /** Whether commits or requests wait for nothing but the next turn. */
   get hasWorkLeft(): boolean {
-    return this.broadcast.isBehind || (this.#held.length > 0 && !this.#isPaused);
+    return this.broadcast.isBehind || (this.#held.length > 0 && !this.#isBlocked);
   }
 
   #propose(request: WriteRequest): void {

@@ -21,16 +21,9 @@ import {
 } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
-import type { DataTree } from "../../tree/data-tree.ts";
 import type { ApplyResult } from "../../tree/database.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 import { writeOpResult } from "../write/txn-reply.ts";
-
-/** The request of a removeRecursive. */
-interface Removal {
-  readonly path: string;
-  readonly limit: number;
-}
 
 export class KeeperWrite {
   /** Whether the client has sent one op by itself, and not a multi. */
@@ -39,8 +32,8 @@ export class KeeperWrite {
   /** The opcode of each op. */
   readonly #types: number[] = [];
 
-  /** The ops that are a removeRecursive, in their order. */
-  readonly #removals: Removal[] = [];
+  /** The paths of the ops that are a removeRecursive, in their order. */
+  readonly #removals: string[] = [];
 
   /** Length of the record of a single op, without any bytes behind it; null if it is invalid. */
   #recordBytes: number | null = null;
@@ -76,23 +69,10 @@ export class KeeperWrite {
     this.#types.push(type);
 
     if (type === KeeperOpCode.removeRecursive) {
-      this.#removals.push(KeeperRequests.removeRecursive.read(reader));
+      this.#removals.push(KeeperRequests.removeRecursive.read(reader).path);
     } else {
       skipChange(reader, type);
     }
-  }
-
-  /** About how many nodes the write removes recursively. Counting stops at `max`. */
-  removedNodes(tree: DataTree, max: number): number {
-    let count = 0;
-
-    for (const { path, limit } of this.#removals) {
-      const node = tree.get(path);
-      if (node !== undefined) count += 1 + tree.descendantCount(node, Math.min(limit, max - count));
-      if (count >= max) break;
-    }
-
-    return count;
   }
 
   /** The record of the multi for the leader, made from the record that the client has sent. */
@@ -139,7 +119,7 @@ export class KeeperWrite {
     for (const result of results) {
       const isRemoval = this.#types[ofOps.length] === KeeperOpCode.removeRecursive;
       if (isRemoval && result.type !== OpCode.error) {
-        if (result.path !== this.#removals[removal]?.path) continue;
+        if (result.path !== this.#removals[removal]) continue;
         removal++;
       }
       ofOps.push(result);

@@ -7,29 +7,33 @@ import { kindOf, RequestKind } from "../request-kinds.ts";
 import { SMALL_BYTES } from "./small-requests.ts";
 
 /**
- * A write that is not small waits while this many bytes of such writes are under way. Every server
- * must hold and apply them all before any later write.
- */
-const MAX_WRITE_BYTES = threshold("writes under way", 2 ** 20, 200);
-
-/**
  * The most that one connection's reads may ask for while they wait for its writes. They are all
  * answered at the moment when the write before them is applied.
  */
 const MAX_QUEUED_READ_BYTES = threshold("queued reads", 512 * 1024, 300);
 
-/**
- * An *upload* is a request that is not small, and arrives in several pieces. Uploads may take this
- * part of `zoetrope.clientMemory`.
- */
-const UPLOAD_SHARE = 1 / 8;
+/** A write is copied several times on its way, so the budget is only this part of the memory. */
+const WRITE_SHARE = threshold("writes under way", 1 / 8, 2 ** -21);
 
-type Settings = LimitSettings & Pick<BudgetSettings, "clientMemoryBytes">;
+type MemorySettings = Pick<BudgetSettings, "clientMemoryBytes" | "learnerMemoryBytes">;
+type Settings = LimitSettings & MemorySettings;
+
+/**
+ * The bytes of the writes that may be under way: as requests at the server of their clients, and as
+ * txns at the leader. They take the memory for clients, and then that for the leader's learners.
+ */
+export function writeBudgetOf({ clientMemoryBytes, learnerMemoryBytes }: MemorySettings): number {
+  return WRITE_SHARE.value * Math.min(clientMemoryBytes, learnerMemoryBytes);
+}
 
 /**
  * The limits on what clients may have in progress: unsent output, waiting requests, and large
  * requests (ZooKeeper's RequestThrottler and `globalOutstandingLimit`, and some of our own). The
  * `Scheduler` pauses a connection that meets a limit.
+ *
+ * An *upload* is a long request that arrives in several pieces. Uploads and unanswered writes share
+ * one budget of bytes. While it is used up, no upload begins, so its bytes stay with its client. A
+ * request that has arrived does not wait for the budget, because that would free no memory.
  */
 export class RequestLimits {
   /** Whether the number of concurrent requests is limited for all connections together. */
@@ -44,7 +48,7 @@ export class RequestLimits {
   /** Total size in bytes of large requests that are being received. */
   #largeBytes = 0;
 
-  /** Total size in bytes of the writes in all connections' queues, without the small ones. */
+  /** Total size in bytes of the writes in all connections' queues. */
   #writeBytes = 0;
 
   /** The memory that is reserved for each upload, and for all of them. */
@@ -52,10 +56,9 @@ export class RequestLimits {
   #uploadBytes = 0;
 
   /**
-   * Whether a write, or an upload, has found no room since `beginRound`. Later ones must then wait
-   * too, or they could take all room that becomes free, for ever.
+   * Whether an upload has found no room since `beginRound`. Later ones must then wait too, or they
+   * could take all room that becomes free, for ever.
    */
-  #isWriteWaiting = false;
   #isUploadWaiting = false;
 
   constructor(settings: Settings, counters: ServerCounters) {
@@ -80,24 +83,16 @@ export class RequestLimits {
 
   /** The paused connections are about to be asked for in their order, longest waiting first. */
   beginRound(): void {
-    this.#isWriteWaiting = false;
     this.#isUploadWaiting = false;
   }
 
-  /** Whether there is room by now for a write or an upload that has found none. */
+  /** Whether there is room by now for an upload that has found none. */
   get needsRound(): boolean {
-    return (
-      (this.#isWriteWaiting && !this.#areWritesFull) ||
-      (this.#isUploadWaiting && !this.#areUploadsFull)
-    );
+    return this.#isUploadWaiting && !this.#isBudgetUsedUp;
   }
 
-  get #areWritesFull(): boolean {
-    return this.#writeBytes >= MAX_WRITE_BYTES.value;
-  }
-
-  get #areUploadsFull(): boolean {
-    return this.#uploadBytes >= UPLOAD_SHARE * this.#settings.clientMemoryBytes;
+  get #isBudgetUsedUp(): boolean {
+    return this.#uploadBytes + this.#writeBytes >= writeBudgetOf(this.#settings);
   }
 
   /** Whether a paused connection may be read again. */
@@ -119,25 +114,17 @@ export class RequestLimits {
 
   // ---- requests that wait in a connection's queue
 
-  /** Whether a write may be submitted now. */
-  hasRoomForWrite(request: PendingRequest): boolean {
-    if (!isLongWrite(request)) return true;
-
-    this.#isWriteWaiting ||= this.#areWritesFull;
-    return !this.#isWriteWaiting;
-  }
-
   /** Whether a read may join the queue of its connection. */
   hasRoomForRead({ queue }: ClientConnection, { chargeBytes }: PendingRequest): boolean {
     return queue.readBytes + chargeBytes <= MAX_QUEUED_READ_BYTES.value;
   }
 
   queued(request: PendingRequest): void {
-    if (isLongWrite(request)) this.#writeBytes += request.chargeBytes;
+    if (kindOf(request.op) === RequestKind.write) this.#writeBytes += request.chargeBytes;
   }
 
   dequeued(request: PendingRequest): void {
-    if (isLongWrite(request)) this.#writeBytes -= request.chargeBytes;
+    if (kindOf(request.op) === RequestKind.write) this.#writeBytes -= request.chargeBytes;
   }
 
   // ---- uploads
@@ -182,7 +169,7 @@ export class RequestLimits {
   #lacksRoomForUpload(connection: ClientConnection): boolean {
     if (!needsReservation(connection)) return false;
 
-    this.#isUploadWaiting ||= this.#areUploadsFull;
+    this.#isUploadWaiting ||= this.#isBudgetUsedUp;
     return this.#isUploadWaiting;
   }
 
@@ -223,10 +210,6 @@ export class RequestLimits {
     this.#largeBytes -= connection.account.largeBytes;
     connection.account.largeBytes = 0;
   }
-}
-
-function isLongWrite({ op, chargeBytes }: PendingRequest): boolean {
-  return chargeBytes > SMALL_BYTES.value && kindOf(op) === RequestKind.write;
 }
 
 /** Whether the connection has begun an upload that has not been admitted. */

@@ -63,7 +63,7 @@ export interface Executor {
   /** Handles the next request, whose header and record are `bytes[start, end)`. */
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
 
-  /** Whether this request must wait for earlier ones, of its own client or of others. */
+  /** Whether this request must wait for earlier ones of its client. */
   mustWait(connection: ClientConnection, request: PendingRequest): boolean;
 
   /** Executes a request that was deferred. Returns false if only a part of it has been done. */

@@ -141,7 +141,7 @@ export class AclCache {
 const LIST_BYTES = 320;
 
 /** What V8 needs for an entry of a stored list, besides its texts. */
-export const ACL_ENTRY_MEMORY_BYTES = 128;
+const ACL_ENTRY_MEMORY_BYTES = 128;
 
 /**
  * About how much of the heap a stored list takes. Each scheme and id is there twice: in its entry,
