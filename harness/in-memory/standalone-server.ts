@@ -16,9 +16,13 @@ import { ServerCounters } from "../../src/common/telemetry/counters.ts";
 import type { Stopwatch } from "../../src/common/time-slice.ts";
 import { BUDGET_DEFAULTS, LIMIT_DEFAULTS } from "../../src/server/config/keys/limit-keys.ts";
 import type { Audit } from "../../src/server/requests/audit.ts";
+import type { ServingConfig } from "../../src/server/requests/base/serving-options.ts";
+import type {
+  ActiveSession,
+  Upstream,
+  WriteRequest,
+} from "../../src/server/requests/base/upstream.ts";
 import { ClientService } from "../../src/server/requests/client-service.ts";
-import type { ServingConfig } from "../../src/server/requests/serving-options.ts";
-import type { ActiveSession, Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
 import { Prepare } from "../../src/server/requests/write/prepare.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import { Database } from "../../src/server/tree/database.ts";

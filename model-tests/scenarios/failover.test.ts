@@ -1,7 +1,7 @@
 /** The leader dies, and clients of the other servers do not notice. */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import type { Upstream, WriteRequest } from "../../src/server/requests/upstream.ts";
+import type { Upstream, WriteRequest } from "../../src/server/requests/base/upstream.ts";
 import type { Server } from "../../src/server/server.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 

@@ -28,7 +28,7 @@ import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.t
 import { AddWatchMode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ReconfigRequest } from "../../../src/common/protocol/records.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import { kindOf, RequestKind } from "../../../src/server/requests/request-kinds.ts";
+import { kindOf, RequestKind } from "../../../src/server/requests/base/request-kinds.ts";
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import { ClientWire, type Habit } from "./client-wire.ts";

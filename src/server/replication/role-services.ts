@@ -27,7 +27,7 @@ import type { TxnLog } from "../persistence/log/txn-log.ts";
 import type { Snapshots } from "../persistence/snapshot/snapshots.ts";
 import type { Storage } from "../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../persistence/storage-facts.ts";
-import type { Upstream } from "../requests/upstream.ts";
+import type { Upstream } from "../requests/base/upstream.ts";
 import type { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import type { Leadership, Primary } from "./leader/primary.ts";
 import type { PacketLink } from "./packet-link.ts";

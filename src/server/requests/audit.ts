@@ -13,8 +13,8 @@ import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { escapeControls, shorten } from "../../common/untrusted-text.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
+import type { WriteRequest } from "./base/upstream.ts";
 import type { AuditedCaller, ClientConnection } from "./connection/client-connection.ts";
-import type { WriteRequest } from "./upstream.ts";
 import { saysSessionMoved } from "./write/txn-reply.ts";
 
 /** One line of the audit log, with its fields in their order. Missing fields are omitted. */

@@ -38,7 +38,9 @@ import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
 import { Authentication } from "../auth/authentication.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import type { WatchTable } from "../tree/watches/watch-table.ts";
+import type { Upstream } from "./base/upstream.ts";
 import { ClientConnection } from "./connection/client-connection.ts";
+import { ClientMemory } from "./connection/client-memory.ts";
 import {
   awaitsFirstFrame,
   awaitsSession,
@@ -55,14 +57,11 @@ import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-open
 import { KeeperFeatures } from "./keeper/features.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
-import { Requests } from "./requests.ts";
-import { ClientMemory } from "./scheduler/client-memory.ts";
-import type { ServingOptions } from "./serving-options.ts";
-import type { Upstream } from "./upstream.ts";
+import { Requests, type RequestsOptions } from "./requests.ts";
 import { LocalSessions } from "./write/local-sessions.ts";
 import { ReadOnlyUpstream } from "./write/read-only-upstream.ts";
 
-export interface ClientServiceOptions extends ServingOptions {
+export interface ClientServiceOptions extends RequestsOptions {
   readonly charts: Charts;
   readonly cryptography: Cryptography;
 

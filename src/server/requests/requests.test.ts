@@ -8,7 +8,7 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
-import type { Upstream } from "./upstream.ts";
+import type { Upstream } from "./base/upstream.ts";
 
 /** A server that commits only on request, and a client of it. */
 function pair(): { server: StandaloneServer; client: StandaloneClient } {

@@ -25,6 +25,17 @@ import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { TimeSlice, TXN_SLICE_MS } from "../../common/time-slice.ts";
 import type { ApplyResult } from "../tree/database.ts";
+import type { Audit } from "./audit.ts";
+import {
+  kindOf,
+  needsKeeperExtensions,
+  OP_OFFSET,
+  REFUSED_OP,
+  REQUEST_HEADER_BYTES,
+  RequestKind,
+} from "./base/request-kinds.ts";
+import type { ServingOptions } from "./base/serving-options.ts";
+import type { Upstream } from "./base/upstream.ts";
 import type { ClientConnection } from "./connection/client-connection.ts";
 import { connectionTable } from "./connection/connection-table.ts";
 import type { Connections } from "./connection/connections.ts";
@@ -38,21 +49,11 @@ import {
   writeTable,
 } from "./connection/request-queue.ts";
 import { asksForFeatures, type KeeperFeatures } from "./keeper/features.ts";
-import { KeeperWrite } from "./keeper/keeper-write.ts";
 import { answerBytes } from "./read/answer-size.ts";
 import { isSetWatches, type Reads } from "./read/reads.ts";
-import {
-  kindOf,
-  needsKeeperExtensions,
-  OP_OFFSET,
-  REFUSED_OP,
-  REQUEST_HEADER_BYTES,
-  RequestKind,
-} from "./request-kinds.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
 import { SMALL_BYTES } from "./scheduler/small-requests.ts";
-import type { ServingOptions } from "./serving-options.ts";
-import type { Upstream } from "./upstream.ts";
+import { KeeperWrite } from "./write/keeper-write.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
 
 const { events } = writeTable;
@@ -63,6 +64,11 @@ const NO_ZXID = -1;
 /** The hot event of a connection's chart: one request as bytes. The state selects the handler. */
 interface ConnectionFunctions {
   REQUEST(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
+}
+
+export interface RequestsOptions extends ServingOptions {
+  /** null if the audit log is disabled. */
+  readonly audit: Audit | null;
 }
 
 /** One object executes the requests of all connections of a server. */
@@ -77,7 +83,7 @@ export class Requests implements Executor {
   readonly orphans = new OrphanedWrites();
   readonly scheduler: Scheduler;
 
-  readonly #options: ServingOptions;
+  readonly #options: RequestsOptions;
   readonly #connections: Connections;
   readonly #reads: Reads;
   readonly #logins: Logins;
@@ -107,7 +113,7 @@ export class Requests implements Executor {
   readonly #syncSlice: TimeSlice;
 
   constructor(
-    options: ServingOptions,
+    options: RequestsOptions,
     connections: Connections,
     reads: Reads,
     logins: Logins,

@@ -30,7 +30,7 @@ import {
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
-import type { ActiveSession, Upstream, WriteRequest } from "../../requests/upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../../requests/base/upstream.ts";
 import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
 import type { PacketLink } from "../packet-link.ts";

@@ -16,7 +16,7 @@ import {
   SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
-import type { Upstream } from "../../requests/upstream.ts";
+import type { Upstream } from "../../requests/base/upstream.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
 import type { LeaderConnection } from "../leader-connection.ts";

@@ -35,7 +35,7 @@ import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { patienceMsOf, type ServerConfig } from "../../config/config.ts";
 import type { TxnLog } from "../../persistence/log/txn-log.ts";
 import type { StorageHealth } from "../../persistence/storage-health.ts";
-import type { Upstream } from "../../requests/upstream.ts";
+import type { Upstream } from "../../requests/base/upstream.ts";
 import type { ElectionPort } from "../election/election-port.ts";
 import type { ElectionRole } from "../election/election-role.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";

@@ -19,7 +19,7 @@ import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
 import { threshold } from "../../../common/threshold.ts";
-import { Account } from "../scheduler/account.ts";
+import { Account } from "./account.ts";
 import { awaitsSession, connectionTable, isPaused } from "./connection-table.ts";
 import { Handshake } from "./handshake.ts";
 import { Lease } from "./lease.ts";

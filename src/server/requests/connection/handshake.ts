@@ -142,3 +142,26 @@ export class Handshake {
    */
   heldUntilMs = Number.NEGATIVE_INFINITY;
 }
+
+/** By the protocolVersion with which ClickHouse asks for it: a setting that is not supported. */
+const SETTINGS_BY_PROTOCOL_VERSION: Readonly<Record<number, string>> = {
+  10: "use_compression",
+  11: "use_xid_64",
+  12: "pass_opentelemetry_tracing_context",
+};
+
+/**
+ * For the log: what to change in ClickHouse if the ConnectRequest in `bytes[start, end)` asks for
+ * another framing of the requests. Otherwise null.
+ */
+export function unsupportedFraming(bytes: Buffer, start: number, end: number): string | null {
+  if (end - start < Int32Array.BYTES_PER_ELEMENT) return null;
+
+  const setting = SETTINGS_BY_PROTOCOL_VERSION[bytes.readInt32BE(start)];
+  if (setting === undefined) return null;
+
+  return (
+    `ClickHouse asks for ${setting}, which Zoetrope does not support. ` +
+    `Set <${setting}> to false in the section <zookeeper> of ClickHouse's configuration`
+  );
+}

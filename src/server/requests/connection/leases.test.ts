@@ -8,7 +8,7 @@ import { create, exists, ping, remove, setData } from "../../../../harness/wire/
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../../common/io/timers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import type { WriteRequest } from "../upstream.ts";
+import type { WriteRequest } from "../base/upstream.ts";
 
 const EPHEMERAL = { flags: 1 };
 

@@ -7,7 +7,7 @@ import { AuthPacket } from "../../../common/protocol/records.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { shorten } from "../../../common/untrusted-text.ts";
 import type { Authentication } from "../../auth/authentication.ts";
-import { OP_OFFSET, REQUEST_HEADER_BYTES } from "../request-kinds.ts";
+import { OP_OFFSET, REQUEST_HEADER_BYTES } from "../base/request-kinds.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsIdentity } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";

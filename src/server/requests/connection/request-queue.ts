@@ -8,9 +8,11 @@ import type { Id } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
+import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import type { Txn } from "../../../common/protocol/txn.ts";
 import { threshold } from "../../../common/threshold.ts";
-import type { KeeperWrite } from "../keeper/keeper-write.ts";
-import { kindOf, RequestKind } from "../request-kinds.ts";
+import type { ApplyResult } from "../../tree/database.ts";
+import { kindOf, RequestKind } from "../base/request-kinds.ts";
 
 /**
  * The chart that says what becomes of a write or a sync, compiled so that a state is an integer.
@@ -62,6 +64,12 @@ export class RecordCopies {
   }
 }
 
+/** A write that goes to the leader in another form than its client has sent (`KeeperWrite`). */
+export interface TranslatedWrite {
+  asMulti(record: Buffer): Buffer;
+  writeReply(writer: JuteWriter, txn: Txn, result: ApplyResult): number;
+}
+
 /** A request that could not be answered at once. */
 export class PendingRequest {
   readonly xid: number;
@@ -90,7 +98,7 @@ export class PendingRequest {
   authInfo: readonly Id[] = NO_IDENTITIES;
 
   /** Set for a write that uses Keeper's extensions. */
-  keeperWrite: KeeperWrite | null = null;
+  keeperWrite: TranslatedWrite | null = null;
 
   /** The following request in the queue. */
   next: PendingRequest | null = null;

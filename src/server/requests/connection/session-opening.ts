@@ -20,9 +20,8 @@ import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
-import { unsupportedFraming } from "../keeper/features.ts";
-import type { ServingOptions } from "../serving-options.ts";
-import type { Upstream } from "../upstream.ts";
+import type { ServingOptions } from "../base/serving-options.ts";
+import type { Upstream } from "../base/upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame, awaitsSession } from "./connection-table.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
@@ -31,6 +30,7 @@ import {
   judgeConnectRequest,
   type ReadOnlyByte,
   type ResumeRequest,
+  unsupportedFraming,
   writeConnectResponse,
   writeSessionRefusal,
 } from "./handshake.ts";

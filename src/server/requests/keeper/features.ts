@@ -10,7 +10,7 @@ import {
   MAX_REQUEST_SIZE_PATH,
 } from "../../../common/protocol/keeper.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import type { ServingConfig } from "../serving-options.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 
 /**
  * A server answers these by itself, or they are other names for requests of ZooKeeper.
@@ -91,27 +91,4 @@ export function asksForFeatures(op: number, bytes: Buffer, start: number, end: n
     if (!(error instanceof JuteError)) throw error;
     return false;
   }
-}
-
-/** By the protocolVersion with which ClickHouse asks for it: a setting that is not supported. */
-const SETTINGS_BY_PROTOCOL_VERSION: Readonly<Record<number, string>> = {
-  10: "use_compression",
-  11: "use_xid_64",
-  12: "pass_opentelemetry_tracing_context",
-};
-
-/**
- * For the log: what to change in ClickHouse if the ConnectRequest in `bytes[start, end)` asks for
- * another framing of the requests. Otherwise null.
- */
-export function unsupportedFraming(bytes: Buffer, start: number, end: number): string | null {
-  if (end - start < Int32Array.BYTES_PER_ELEMENT) return null;
-
-  const setting = SETTINGS_BY_PROTOCOL_VERSION[bytes.readInt32BE(start)];
-  if (setting === undefined) return null;
-
-  return (
-    `ClickHouse asks for ${setting}, which Zoetrope does not support. ` +
-    `Set <${setting}> to false in the section <zookeeper> of ClickHouse's configuration`
-  );
 }

@@ -21,8 +21,8 @@ import { validatePath } from "../../../common/protocol/path.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import type { WatchKind } from "../../tree/watches/watch-table.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
-import type { ServingConfig } from "../serving-options.ts";
 import { type Check, resultOfCheck } from "./checks.ts";
 
 /** What these reads share with ZooKeeper's own. */

@@ -13,7 +13,7 @@ import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../../common/protocol/records.ts";
 import { decodeTxn } from "../../../common/protocol/txn.ts";
 import { Audit } from "../audit.ts";
-import type { ServingConfig } from "../serving-options.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 
 const MIB = 2 ** 20;
 const END = "ffffffff01ffffffff";

@@ -6,9 +6,9 @@ import type { EventType } from "../../../common/protocol/watch-events.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { checkAcl } from "../../tree/acl/acl.ts";
 import { WatchTable } from "../../tree/watches/watch-table.ts";
+import type { ServingOptions } from "../base/serving-options.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { writeWatchEvent } from "../connection/reply.ts";
-import type { ServingOptions } from "../serving-options.ts";
 
 /** The zxid of an event for a change that a client missed, which no single txn has caused. */
 const NO_CAUSE = -1;

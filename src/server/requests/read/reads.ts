@@ -37,13 +37,13 @@ import { READS_PER_GROUP } from "../../tree/store/cache-warmer.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import { setWatches } from "../../tree/watches/set-watches.ts";
 import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/watch-table.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
+import { WARNING_SHARE } from "../connection/client-memory.ts";
 import { beginReply, endReply, LENGTH_PREFIX_BYTES } from "../connection/reply.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 import type { KeeperFeatures } from "../keeper/features.ts";
 import { KeeperReads } from "../keeper/keeper-reads.ts";
-import { WARNING_SHARE } from "../scheduler/client-memory.ts";
-import type { ServingConfig } from "../serving-options.ts";
 import { findMultiRead, type MultiRead } from "./answer-size.ts";
 
 /** Offsets in a frame: length, xid, op, and then often the length of a path and the path. */

@@ -1,9 +1,9 @@
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { BudgetSettings, LimitSettings } from "../../config/settings.ts";
+import { kindOf, RequestKind } from "../base/request-kinds.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
-import { kindOf, RequestKind } from "../request-kinds.ts";
 import { SMALL_BYTES } from "./small-requests.ts";
 
 /**

@@ -9,7 +9,7 @@ import * as op from "../../../../harness/wire/raw-requests.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
-import type { ServingConfig } from "../serving-options.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 
 const MIB = 2 ** 20;
 

@@ -20,13 +20,13 @@ import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { TimeSlice } from "../../../common/time-slice.ts";
+import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../base/request-kinds.ts";
+import type { ServingOptions } from "../base/serving-options.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { canBePaused, isPaused } from "../connection/connection-table.ts";
 import type { Connections } from "../connection/connections.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 import { MIN_PREFETCH_BYTES, type Reads } from "../read/reads.ts";
-import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../request-kinds.ts";
-import type { ServingOptions } from "../serving-options.ts";
 import { RequestLimits } from "./request-limits.ts";
 import { hasOnlySmallRequests } from "./small-requests.ts";
 

@@ -5,9 +5,9 @@
 import type { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
+import { kindOf, OP_OFFSET, REQUEST_HEADER_BYTES, RequestKind } from "../base/request-kinds.ts";
 import { LENGTH_PREFIX_BYTES } from "../connection/reply.ts";
 import { answerBytes } from "../read/answer-size.ts";
-import { kindOf, OP_OFFSET, REQUEST_HEADER_BYTES, RequestKind } from "../request-kinds.ts";
 
 /** A request is small if neither it nor its answer is longer than this. */
 export const SMALL_BYTES = threshold("small request", 4096, 140);

@@ -5,7 +5,7 @@ import { keeperMultiTypes } from "../../../common/protocol/keeper.ts";
 import { readParts } from "../../../common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
-import type { ActiveSession, Upstream, WriteRequest } from "../upstream.ts";
+import type { ActiveSession, Upstream, WriteRequest } from "../base/upstream.ts";
 
 export interface LocalSessionsOptions {
   readonly environment: Environment;

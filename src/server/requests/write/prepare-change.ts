@@ -29,8 +29,8 @@ import {
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
 import { NO_NODE, RECORD_BYTES, type Znode } from "../../tree/store/znode-records.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
-import type { ServingConfig } from "../serving-options.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
 import type { TreeBudget } from "./tree-budget.ts";
 

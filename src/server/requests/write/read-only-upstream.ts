@@ -1,5 +1,5 @@
 import type { ServerId, SessionId } from "../../../../spec/vocabulary.ts";
-import type { Upstream, WriteRequest } from "../upstream.ts";
+import type { Upstream, WriteRequest } from "../base/upstream.ts";
 
 /** How `ReadOnlyUpstream` answers the clients. */
 export interface ReadOnlyOptions {

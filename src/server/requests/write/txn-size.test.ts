@@ -8,7 +8,7 @@ import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn, type TxnBody } from "../../../common/protocol/txn.ts";
-import type { ServingConfig } from "../serving-options.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 
 const bodyOf = (entry: Buffer | undefined): TxnBody => decodeTxn(entry ?? Buffer.alloc(0)).body;
 

@@ -4,7 +4,7 @@
  * writes longer ones, and then cannot start. Here the limit is enforced when a txn is created;
  * reading has no limit.
  */
-import type { ServingConfig } from "../serving-options.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 
 /** A txn may always exceed `jute.maxbuffer` by this much, whatever the extra size is set to. */
 const MIN_EXTRA_BYTES = 1024;

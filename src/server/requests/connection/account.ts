@@ -1,4 +1,4 @@
-import type { PendingRequest } from "../connection/request-queue.ts";
+import type { PendingRequest } from "./request-queue.ts";
 
 /** What `Scheduler` and `RequestLimits` remember of one client connection. */
 export class Account {

@@ -23,9 +23,10 @@ import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
 import type { ApplyResult } from "../../tree/database.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
-import { writeOpResult } from "../write/txn-reply.ts";
+import type { TranslatedWrite } from "../connection/request-queue.ts";
+import { writeOpResult } from "./txn-reply.ts";
 
-export class KeeperWrite {
+export class KeeperWrite implements TranslatedWrite {
   /** Whether the client has sent one op by itself, and not a multi. */
   readonly #isAlone: boolean;
 

@@ -1,11 +1,10 @@
-/** What the code that serves clients (this folder) needs from the rest of the server. */
-import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { ServerCounters } from "../../common/telemetry/counters.ts";
-import type { Stopwatch } from "../../common/time-slice.ts";
-import type { AuthConfig } from "../auth/authentication.ts";
-import type { BudgetSettings, LimitSettings } from "../config/settings.ts";
-import type { Database } from "../tree/database.ts";
-import type { Audit } from "./audit.ts";
+/** What the code that serves clients (src/server/requests) needs from the rest of the server. */
+import type { Environment, Logger } from "../../../common/io/environment.ts";
+import type { ServerCounters } from "../../../common/telemetry/counters.ts";
+import type { Stopwatch } from "../../../common/time-slice.ts";
+import type { AuthConfig } from "../../auth/authentication.ts";
+import type { BudgetSettings, LimitSettings } from "../../config/settings.ts";
+import type { Database } from "../../tree/database.ts";
 
 /** The parts of the server that are passed to `ClientService`, and from there to its own parts. */
 export interface ServingOptions {
@@ -15,9 +14,6 @@ export interface ServingOptions {
   readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
-
-  /** null if the audit log is disabled. */
-  readonly audit: Audit | null;
 }
 
 /**

@@ -4,9 +4,9 @@
  * itself, and a follower or an observer forwards them to its leader. Answers come back as calls of
  * `ClientService`.
  */
-import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
-import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
-import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
+import type { ServingMode } from "../../../../spec/serving/serving.machine.ts";
+import type { Id, ServerId, SessionId } from "../../../../spec/vocabulary.ts";
+import type { RemoteAddress } from "../../../common/io/inputs-and-effects.ts";
 
 /** A request that becomes a txn (or a sync), as forwarded by the session's server. */
 export interface WriteRequest {

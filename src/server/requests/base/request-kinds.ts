@@ -1,7 +1,7 @@
 /**
  * Classifies the requests of clients by their opcodes, for the code that orders and schedules them.
  */
-import { KeeperOpCode, OP_CODE_LIMIT, OpCode } from "../../common/protocol/opcodes.ts";
+import { KeeperOpCode, OP_CODE_LIMIT, OpCode } from "../../../common/protocol/opcodes.ts";
 
 /** A request begins with a RequestHeader: the xid and the opcode, of four bytes each. */
 export const REQUEST_HEADER_BYTES = 8;

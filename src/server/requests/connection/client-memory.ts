@@ -1,7 +1,7 @@
 import type { Logger } from "../../../common/io/environment.ts";
 import { threshold } from "../../../common/threshold.ts";
-import type { ClientConnection } from "../connection/client-connection.ts";
-import type { PendingRequest } from "../connection/request-queue.ts";
+import type { ClientConnection } from "./client-connection.ts";
+import type { PendingRequest } from "./request-queue.ts";
 
 /**
  * Checking ten thousand connections takes a millisecond, so it is done only after this many bytes
