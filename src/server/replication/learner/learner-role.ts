@@ -315,6 +315,10 @@ export class LearnerRole implements Upstream {
     return this.connection.link.lastActivityMs;
   }
 
+  get isBehind(): boolean {
+    return this.connection.isBehind;
+  }
+
   get preparesKeeperWrites(): boolean {
     return this.connection.preparesKeeperWrites;
   }

@@ -54,7 +54,10 @@ export interface Upstream {
   readonly asksQuorum: boolean;
 
   /** For a learner: the monotonic time in ms at which anything last arrived from its leader. */
-  readonly leaderHeardMs?: number;
+  readonly leaderHeardMs?: number | undefined;
+
+  /** For a learner: whether it has packets of its leader for which it has had no time yet. */
+  readonly isBehind?: boolean | undefined;
 
   /**
    * Whether the leader understands the ops that ClickHouse Keeper adds to a multi. Any other leader

@@ -11,6 +11,7 @@ export const END_REASONS = {
   doubtful: "a write has arrived on a connection that the client may already have abandoned",
   noLeader: "this server has lost its leader or its quorum",
   unconfirmed: "no leader has confirmed the session in time",
+  behind: "this server is too far behind its leader to have the session confirmed in time",
   unknownOutcome: "this server cannot tell whether a request has taken effect",
   unsupported: "the client has sent a request that is not supported",
   stopping: "this server stops",

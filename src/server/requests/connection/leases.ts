@@ -47,6 +47,13 @@ const EARLY_REPORT = "early report";
 /** The answer to a ping has only a length and a header. */
 const PING_ANSWER_BYTES = 20;
 
+const SEND_AWAY_WARNINGS = {
+  unconfirmed: "clients are disconnected, because no leader with a quorum confirms their sessions",
+  behind:
+    "clients are disconnected, because this server applies transactions more slowly than its " +
+    "leader commits them. Give it more CPU time, or spread its watchers over more servers",
+} as const;
+
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 
 /** The chart's hot event: it is frequent and changes no state, so a handler is called directly. */
@@ -345,11 +352,14 @@ export class Leases {
     const { bySession } = this.#connections;
     const countBefore = bySession.size;
 
+    // The confirmation may have arrived, behind commits that this server has yet to apply.
+    const reason = this.#upstream?.isBehind ? "behind" : "unconfirmed";
+
     let nextDeadlineMs = Number.POSITIVE_INFINITY;
     for (const connection of bySession.values()) {
       const deadlineMs = this.#deadlineOf(connection, nowMs);
       if (deadlineMs <= nowMs) {
-        this.#connections.step(connection, "LEASE_ENDED");
+        this.#connections.step(connection, "LEASE_ENDED", reason);
       } else {
         nextDeadlineMs = Math.min(nextDeadlineMs, deadlineMs);
       }
@@ -367,7 +377,7 @@ export class Leases {
 
     this.#options.logger({
       level: "warn",
-      message: "clients are disconnected, because no leader with a quorum confirms their sessions",
+      message: SEND_AWAY_WARNINGS[reason],
       data: { count, waitedMs: Math.round(nowMs - this.#waitBeganMs) },
     });
   }

@@ -426,10 +426,12 @@ export class SessionOpening {
     // counts as a sign of life, so that its session does not expire while it is turned away.
     if (!this.#leases.admits(connection)) {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
+      const cause = upstream.isBehind
+        ? "it is too far behind its leader"
+        : "it gets no answer from a leader that has a quorum";
       this.#connections.drop(
         connection,
-        "this server cannot resume the session, because it gets no answer from " +
-          "a leader that has a quorum",
+        `this server cannot resume the session, because ${cause}`,
         "debug",
       );
       return;

@@ -72,6 +72,14 @@ export class LocalSessions implements Upstream {
     return this.#role.mode;
   }
 
+  get leaderHeardMs(): number | undefined {
+    return this.#role.leaderHeardMs;
+  }
+
+  get isBehind(): boolean | undefined {
+    return this.#role.isBehind;
+  }
+
   /** Number of local sessions. */
   get size(): number {
     return this.#tracker.size;
