@@ -97,7 +97,12 @@ function removals(
   if (!mayDelete(parentOf(path))) return "NOAUTH";
 
   const paths = tree.subtree(path).sort().reverse();
-  if (paths.length > limit) return "NOTEMPTY";
+
+  // What lies deeper than a protected node is not counted, so that the error does not reveal it.
+  const depthOf = (node: string) => node.split("/").length;
+  const protectedDepth = Math.min(...paths.filter((node) => !mayDelete(node)).map(depthOf));
+  if (protectedDepth === depthOf(path)) return "NOAUTH";
+  if (paths.filter((node) => depthOf(node) <= protectedDepth).length > limit) return "NOTEMPTY";
   if (!paths.every(mayDelete)) return "NOAUTH";
 
   return paths.map((removed) => ({ op: "delete", path: removed, version: -1 }));

@@ -426,12 +426,8 @@ export class PrepareChange {
     const top = this.#records.get(path);
     if (top === undefined) return [noChange(path)];
 
-    // After NOTEMPTY, ClickHouse removes the subtree in smaller parts.
-    const nodes = this.#subtreeWithin(top, limit);
-    if (nodes === null) return ErrorCode.NOTEMPTY;
-
-    // As in Keeper, even a node without children must allow DELETE itself.
-    if (!nodes.every(({ acl }) => this.#allows(acl, Perms.DELETE, ids))) return ErrorCode.NOAUTH;
+    const nodes = this.#removableSubtree(top, limit, ids);
+    if (typeof nodes === "number") return nodes;
 
     // In descending order, each path comes before that of its parent.
     const paths = nodes.map((node) => node.path).sort();
@@ -452,37 +448,61 @@ export class PrepareChange {
     });
   }
 
-  /** A node and its descendants; null if they are more than `limit`, or too many for one txn. */
-  #subtreeWithin(top: ChangeRecord, limit: number): ChangeRecord[] | null {
-    // The list grows while it is read. The delete of its first node is no longer than the request.
+  /**
+   * A node and its descendants. As in Keeper, each of them must allow DELETE, even one without
+   * children. The result is NOTEMPTY if they are more than `limit`, or too many for one txn.
+   * ClickHouse then removes the subtree in smaller parts.
+   *
+   * A level is counted only when the client may delete all levels above it. So a refusal costs no
+   * walk below a protected node, and does not reveal how many nodes are there.
+   */
+  #removableSubtree(
+    top: ChangeRecord,
+    limit: number,
+    ids: readonly Id[],
+  ): ChangeRecord[] | ErrorCode {
+    if (!this.#allows(top.acl, Perms.DELETE, ids)) return ErrorCode.NOAUTH;
+
+    // The delete of the first node is no longer than the request, so it needs no spare bytes.
     const nodes = [top];
     this.#searchedNodes++;
 
-    for (const node of nodes) {
+    for (let level = [top]; level.length > 0; ) {
       // Children are counted before they are listed, because they may be millions.
-      if (nodes.length + node.childCount > limit) return null;
-      this.#searchedNodes += Math.max(node.childCount, this.#records.childrenInTree(node));
+      const childCount = level.reduce((sum, node) => sum + node.childCount, 0);
+      if (nodes.length + childCount > limit) return ErrorCode.NOTEMPTY;
 
-      const fits = this.#searchedNodes <= MAX_REMOVED_NODES && this.#addChildren(node, nodes);
-      if (!fits) {
-        this.exceededLimit = TOO_LARGE_A_REMOVAL;
-        return null;
+      const nextLevelStart = nodes.length;
+      for (const node of level) {
+        const error = this.#addRemovableChildren(node, nodes, ids);
+        if (error === ErrorCode.NOTEMPTY) this.exceededLimit = TOO_LARGE_A_REMOVAL;
+        if (error !== ErrorCode.OK) return error;
       }
+      level = nodes.slice(nextLevelStart);
     }
 
     return nodes;
   }
 
-  /** Adds a node's children to `nodes`. Stops and returns false if their deletes do not fit. */
-  #addChildren(parent: ChangeRecord, nodes: ChangeRecord[]): boolean {
+  /** Adds a node's children to `nodes`. Stops at one that is protected, or that does not fit. */
+  #addRemovableChildren(
+    parent: ChangeRecord,
+    nodes: ChangeRecord[],
+    ids: readonly Id[],
+  ): ErrorCode {
+    this.#searchedNodes += Math.max(parent.childCount, this.#records.childrenInTree(parent));
+    if (this.#searchedNodes > MAX_REMOVED_NODES) return ErrorCode.NOTEMPTY;
+
     for (const child of this.#records.childrenOf(parent)) {
       reportProgress();
+      if (!this.#allows(child.acl, Perms.DELETE, ids)) return ErrorCode.NOAUTH;
+
       this.#spareBytes.left -= bytesOfDelete(child);
-      if (this.#spareBytes.left < 0) return false;
+      if (this.#spareBytes.left < 0) return ErrorCode.NOTEMPTY;
 
       nodes.push(child);
     }
-    return true;
+    return ErrorCode.OK;
   }
 
   /**

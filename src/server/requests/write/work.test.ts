@@ -7,7 +7,7 @@ import { StandaloneServer } from "../../../../harness/in-memory/standalone-serve
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ITEMS_PER_REPORT, onProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { CreateFlags } from "../../../common/protocol/opcodes.ts";
+import { CreateFlags, Perms } from "../../../common/protocol/opcodes.ts";
 import { decodeTxn } from "../../../common/protocol/txn.ts";
 
 const times = <T>(count: number, make: (index: number) => T): T[] =>
@@ -71,6 +71,18 @@ describe("recursive removes", () => {
     expect(items).toBeLessThan(30 * (CHILDREN + rounds.length));
   });
 
+  describe.each(["/a", "/a/b"])("that may not delete %s", (protectedPath) => {
+    test.each([2, CHILDREN, 2 ** 31 - 1])("do not look below it, with the limit %i", (limit) => {
+      const { submit, multi } = stage();
+      multi([op.create("/a"), ...withChildren("/a/b", CHILDREN)]);
+      submit(op.setAcl(protectedPath, [{ perms: Perms.READ, scheme: "world", id: "anyone" }]));
+
+      const remove = op.keeper("removeRecursive", { path: "/a", limit });
+      const items = itemsOf(() => expect(multi([remove])).toBe(ErrorCode.NOAUTH));
+      expect(items).toBeLessThanOrEqual(ITEMS_PER_REPORT);
+    });
+  });
+
   test("count the children whose deletion is pending, and do not look at too many", () => {
     const { server, multi } = stage();
     multi(withChildren("/a", 50_000));
@@ -130,4 +142,11 @@ test("the end of a session reports progress while it is prepared, and while it i
   server.immediate = false;
   expect(itemsOf(() => submit(op.closeSession))).toBeGreaterThan(1900);
   expect(itemsOf(() => server.commit())).toBeGreaterThan(1900);
+});
+
+test("a short write reports progress for each of its watchers", () => {
+  const { server, submit } = stage();
+  for (const watcher of times(500, () => server.connect())) watcher.one(...op.getData("/", true));
+
+  expect(itemsOf(() => submit(op.setData("/", "x")))).toBeGreaterThan(400);
 });
