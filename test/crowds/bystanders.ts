@@ -26,6 +26,9 @@ export interface WatchedServer {
 
   /** Reads the server's CPU time. */
   readonly cpuMs: () => number;
+
+  /** The part of a core that it has. With less, it gets fewer requests and newcomers. */
+  readonly cpuShare: number;
 }
 
 export class Bystanders implements Disposable {
@@ -96,7 +99,7 @@ export class Bystanders implements Disposable {
     for (const newcomer of this.#newcomers) newcomer.drop();
   }
 
-  async #startAt({ port, cpuMs }: WatchedServer, clock: CaseClock): Promise<void> {
+  async #startAt({ port, cpuMs, cpuShare }: WatchedServer, clock: CaseClock): Promise<void> {
     const waits = new Waits(cpuMs, () => clock.nowMs);
     this.#waits.push(waits);
 
@@ -121,7 +124,7 @@ export class Bystanders implements Disposable {
     this.#every(PING_EVERY_MS, () => active.ping());
 
     let isWriting = false;
-    this.#every(REQUEST_EVERY_MS, async () => {
+    this.#every(REQUEST_EVERY_MS / cpuShare, async () => {
       // A client that has to connect again waits for its own timer, and a request behind a write
       // waits for that write. Neither would show how long the server needs for one answer.
       if (!active.isConnected || isWriting) return;
@@ -131,8 +134,8 @@ export class Bystanders implements Disposable {
       await sendWrite();
       isWriting = false;
     });
-    this.#every(NEWCOMER_EVERY_MS, () => this.#connectNewcomer(port, waits));
-    this.#every(SAMPLE_EVERY_MS, async () => {
+    this.#every(NEWCOMER_EVERY_MS / cpuShare, () => this.#connectNewcomer(port, waits));
+    this.#every(SAMPLE_EVERY_MS / cpuShare, async () => {
       if (!this.#expectsElection) await waits.sample();
     });
   }

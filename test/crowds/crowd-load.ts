@@ -40,10 +40,7 @@ const SESSION_TIMEOUT_MS = 30_000;
 const SHORT_SESSION_TIMEOUT_MS = 10_000;
 
 /** During the preparation, only this many clients connect at the same time. */
-const JOINING_AT_ONCE = 25;
-
-/** Each group waits for several syncs of the disk, so a slow disk needs larger groups. */
-const JOINING_WITH_SLOW_DISK = 250;
+const JOINING_AT_ONCE = 200;
 
 const MAX_REQUESTS_OF_BATCH = 1000;
 const LOCK_HELD_MS = 10;
@@ -165,26 +162,12 @@ class CrowdLoad {
     this.#isDone = true;
 
     // A client learns that its session is lost only when it has connected again.
-    await this.#inGroups(this.#sessions, async (session) => {
+    await inGroups(this.#sessions, async (session) => {
       while (!session.hasEnded && (await session.send(SYNC)) === null);
     });
 
     const longestDelayMs = delays.max / 1e6;
     return { ...this.#losses, wasLate: longestDelayMs > this.#timeoutMs / 3, wrongResults: [] };
-  }
-
-  /** Maps the items a few at a time, so that this work is not itself a crowd. */
-  async #inGroups<Item, Result>(
-    items: readonly Item[],
-    map: (item: Item) => Promise<Result>,
-  ): Promise<Result[]> {
-    const size = this.#crowd.syncMs === undefined ? JOINING_AT_ONCE : JOINING_WITH_SLOW_DISK;
-
-    const results: Result[] = [];
-    for (let from = 0; from < items.length; from += size) {
-      results.push(...(await Promise.all(items.slice(from, from + size).map(map))));
-    }
-    return results;
   }
 
   #openSession(ports: readonly number[]): Session {
@@ -225,11 +208,11 @@ class CrowdLoad {
   }
 
   #joinCalmly(): Promise<Session[]> {
-    return this.#inGroups(range(this.#crowd.clients), (index) => this.#join(index));
+    return inGroups(range(this.#crowd.clients), (index) => this.#join(index));
   }
 
   #joinReaders(): Promise<Session[]> {
-    return this.#inGroups(range(this.#crowd.readers ?? 0), async (index) => {
+    return inGroups(range(this.#crowd.readers ?? 0), async (index) => {
       const reader = this.#openSession(rotated(this.#survivors, index));
       await reader.send(WATCH_UNRELATED);
       return reader;
@@ -262,11 +245,11 @@ class CrowdLoad {
     const batch = batchOfRequests({ kind, outstanding, count: outstanding, size: 1 }, BUSY);
 
     const watch = batchOf([setWatches2(0, [[], [], [], [], [BUSY]])]);
-    await this.#inGroups(range(watchers), (index) =>
+    await inGroups(range(watchers), (index) =>
       this.#openSession(rotated(this.#survivors, index)).send(watch),
     );
 
-    const sessions = await this.#inGroups(range(clients), async (index) => {
+    const sessions = await inGroups(range(clients), async (index) => {
       const session = this.#openSession(rotated(this.#survivors, index));
       await session.send(SYNC);
       return session;
@@ -415,4 +398,16 @@ function setWatchesOf(watches: Watches, zxid: number): RawRequest {
 /** The same ports, beginning with another one for each index. */
 function rotated(ports: readonly number[], index: number): number[] {
   return ports.map((_, at) => ports[(at + index) % ports.length]!);
+}
+
+/** Maps the items a few at a time, so that this work is not itself a crowd. */
+async function inGroups<Item, Result>(
+  items: readonly Item[],
+  map: (item: Item) => Promise<Result>,
+): Promise<Result[]> {
+  const results: Result[] = [];
+  for (let from = 0; from < items.length; from += JOINING_AT_ONCE) {
+    results.push(...(await Promise.all(items.slice(from, from + JOINING_AT_ONCE).map(map))));
+  }
+  return results;
 }

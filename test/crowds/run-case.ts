@@ -46,7 +46,7 @@ async function observe(
   httpPorts: Pick<Target, "adminPort" | "metricsPort">,
   secure: SecurePorts | null,
 ): Promise<Outcome> {
-  const { observer, kills } = testCase;
+  const { observer, kills, cpuShare = 1 } = testCase;
   const leader = await ensemble.leader();
   const voters = ensemble.servers.filter(({ id }) => id !== observer);
   const follower = voters.find((server) => server !== leader);
@@ -59,7 +59,7 @@ async function observe(
   using bystanders = await Bystanders.start(
     voters
       .filter((server) => server !== victim)
-      .map((server) => ({ port: server.clientPort, cpuMs: cpuClockOf(server) })),
+      .map((server) => ({ port: server.clientPort, cpuMs: cpuClockOf(server), cpuShare })),
     clock,
   );
 
@@ -100,7 +100,7 @@ async function observe(
       startedMs = performance.now();
       bystanders.restartWaits();
       if (victim === leader) bystanders.expectElection();
-      if (testCase.cpuShare !== undefined) throttle.start(testCase.cpuShare);
+      if (cpuShare < 1) throttle.start(cpuShare);
       await victim?.kill();
     } else {
       throttle.stop();
