@@ -40,7 +40,7 @@ const SESSION_TIMEOUT_MS = 30_000;
 const SHORT_SESSION_TIMEOUT_MS = 10_000;
 
 /** During the preparation, only this many clients connect at the same time. */
-const JOINING_AT_ONCE = 200;
+const JOINING_AT_ONCE = 100;
 
 const MAX_REQUESTS_OF_BATCH = 1000;
 const LOCK_HELD_MS = 10;

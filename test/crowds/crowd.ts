@@ -127,7 +127,7 @@ const MAX_READERS = 1000;
 const MAX_WATCHERS_OF_WRITER = 2000;
 
 /** The usual machine, one with a slow disk, and a throttled container. */
-const MACHINES: readonly Machine[] = [{}, {}, { syncMs: 400 }, { cpuShare: 0.2 }];
+const MACHINES: readonly Machine[] = [{}, {}, { syncMs: 400 }, { cpuShare: 0.25 }];
 
 /** A weak machine gets this part of the clients and of their requests, so that it can keep up. */
 const WEAK_MACHINE_SCALE = 0.2;

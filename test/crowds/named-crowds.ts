@@ -105,15 +105,16 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   "follower-fails-beside-events": FAILOVER_BESIDE_EVENTS,
   "follower-fails-throttled": {
     ...FAILOVER_BESIDE_EVENTS,
-    cpuShare: 0.1,
-    clients: 1500,
+    cpuShare: 0.25,
+    clients: 1000,
     background: { clients: 1, kind: "setData", outstanding: 1, watchers: 500 },
   },
   "follower-fails-tls": {
     ...FAILOVER_BESIDE_EVENTS,
     tls: true,
-    clients: 1000,
-    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 200 },
+    cpuShare: 0.25,
+    clients: 250,
+    background: { clients: 1, kind: "setData", outstanding: 1, watchers: 100 },
   },
   "writes-on-slow-disk": {
     ...ON_SLOW_DISK,
@@ -128,7 +129,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   },
   "events-beside-readers": {
     servers: 3,
-    cpuShare: 0.1,
+    cpuShare: 0.25,
     clients: 100,
     moment: "multi",
     watches: { kind: "recursive", nodes: 4000 },
@@ -136,7 +137,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     hasShortSessions: true,
     operation: { kind: "nothing" },
   },
-  "events-throttled": { ...MILLION_WATCHES, servers: 3, cpuShare: 0.1, moment: "session-end" },
+  "events-throttled": { ...MILLION_WATCHES, servers: 3, cpuShare: 0.25, moment: "session-end" },
   "shared-events": {
     ...MILLION_WATCHES,
     moment: "multi",

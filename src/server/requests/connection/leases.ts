@@ -384,12 +384,13 @@ export class Leases {
 
   /**
    * An owner is disconnected when its lease is old and the leader has had enough time to confirm a
-   * report. For a client that still waits for its session, only the second condition counts.
+   * report. For a client that waits to resume its session, only the second condition counts. One
+   * that waits for a new session has nothing to lose, and stays as long as a reader.
    */
   #deadlineOf(connection: ClientConnection, nowMs: number): number {
-    const { state, timeoutMs, lease, queue, counters } = connection;
+    const { state, timeoutMs, lease, queue, counters, handshake } = connection;
     const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
-    if (awaitsSession[state]) return leaderOverdueMs;
+    if (awaitsSession[state] && !handshake.createsSession) return leaderOverdueMs;
 
     const leaseOldMs = lease.fromMs + timeoutMs * SEND_AWAY_FROM;
     if (this.#needsLease(connection)) return Math.max(leaseOldMs, leaderOverdueMs);
