@@ -12,7 +12,7 @@ import type { Zxid } from "../../spec/vocabulary.ts";
 import { messageOf } from "../common/errors.ts";
 import type { Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
-import { onProgress } from "../common/progress.ts";
+import { onProgress, reportProgress } from "../common/progress.ts";
 import { TimeSlice } from "../common/time-slice.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
@@ -58,12 +58,6 @@ export interface HostedServer extends RunningServer {
   /** What the server is doing at this moment. */
   state(): LogMessage;
 }
-
-/**
- * A turn ends early after this many inputs. With many thousands of readable sockets, the objects of
- * a longer turn would fill V8's young generation and survive its collection.
- */
-const MAX_INPUTS_OF_TURN = 1024;
 
 /** For this long, the end of a turn waits while clients are connecting (decision 23). */
 const ACCEPT_SLICE_MS = { value: 20 };
@@ -223,12 +217,6 @@ class Supervisor {
   };
 }
 
-interface RunningTimer {
-  /** Monotonic time in ms. */
-  readonly dueMs: number;
-  clear(): void;
-}
-
 /** One `Server` with its sockets, files and timers, from its start to its exit. */
 class ServerHost {
   /** Resolves with the exit code when the server has stopped, and all its writes have ended. */
@@ -244,7 +232,8 @@ class ServerHost {
   readonly #audit: AuditLog | null;
   #resolveEnded: (code: number) => void = () => {};
 
-  readonly #timers = new Map<string, RunningTimer>();
+  /** For each running timer, the function that cancels it. */
+  readonly #timers = new Map<string, () => void>();
 
   /** Functions that stop what runs beside the server, such as its HTTP ports. */
   #closers: (() => void)[] = [];
@@ -252,24 +241,17 @@ class ServerHost {
   /** The effects of this turn, which have not been performed yet. */
   #effects: Effects = [];
 
+  /** How many of them `#fire` has searched for timers. Thousands of those can fire in one turn. */
+  #searchedEffects = 0;
+
   /** Whether the server is processing an input. It is not reentrant. */
   #isStepping = false;
 
   /** Inputs that arrived while the server was processing another one. */
   #waitingInputs: Input[] = [];
 
-  /** Set from the first input of a turn until its end. */
-  #turnEnd: NodeJS.Immediate | undefined;
-
-  #inputsOfTurn = 0;
-
+  #isTurnEndDue = false;
   readonly #acceptSlice = new TimeSlice(environment.monotonicMs, ACCEPT_SLICE_MS);
-
-  /**
-   * Whether effects are being performed. An input that one of them causes must not end the turn
-   * early, or its own effects would overtake those that are still to be performed.
-   */
-  #isPerforming = false;
 
   #hasExited = false;
 
@@ -391,13 +373,13 @@ class ServerHost {
       input.type === "SOCKET_DATA" && last?.type === "socket.pause" && last.socket === input.socket;
     if (isPausedByInput) this.#perform(last);
 
-    this.#inputsOfTurn++;
-    if (this.#inputsOfTurn >= MAX_INPUTS_OF_TURN && !this.#isPerforming) {
-      this.#endTurn();
-      this.#fireDueTimers();
-    } else {
+    // Thousands of readable sockets hold up the heartbeats as one long txn does.
+    reportProgress();
+
+    if (!this.#isTurnEndDue) {
+      this.#isTurnEndDue = true;
       // Runs after the poll phase, when every socket that was readable in this turn has been read.
-      this.#turnEnd ??= setImmediate(this.#endTurnUnlessAccepting);
+      setImmediate(this.#endTurnUnlessAccepting);
     }
   };
 
@@ -409,7 +391,7 @@ class ServerHost {
    */
   readonly #endTurnUnlessAccepting = (): void => {
     if (this.#sockets.takeHasAccepted() && !this.#acceptSlice.isOver()) {
-      this.#turnEnd = setImmediate(this.#endTurnUnlessAccepting);
+      setImmediate(this.#endTurnUnlessAccepting);
     } else {
       this.#endTurn();
     }
@@ -418,11 +400,8 @@ class ServerHost {
   /** Lets the server flush its buffers, and performs all effects of the turn. */
   #endTurn(): void {
     if (this.#hasExited) return;
-
-    clearImmediate(this.#turnEnd);
-    this.#turnEnd = undefined;
+    this.#isTurnEndDue = false;
     this.#acceptSlice.renew();
-    this.#inputsOfTurn = 0;
 
     this.#isStepping = true;
     try {
@@ -439,14 +418,14 @@ class ServerHost {
 
     const effects = this.#effects;
     this.#effects = [];
-    this.#isPerforming = true;
+    this.#searchedEffects = 0;
     for (const effect of effects) {
       // Effects may follow the server's exit in the same turn. A port that they opened would keep
       // the process alive.
       if (this.#hasExited) break;
       this.#perform(effect);
+      reportProgress();
     }
-    this.#isPerforming = false;
   }
 
   #perform(effect: Effect): void {
@@ -485,41 +464,33 @@ class ServerHost {
   #setTimer(id: string, delayMs: number): void {
     this.#clearTimer(id);
 
-    const dueMs = environment.monotonicMs() + delayMs;
     const fire = (): void => this.#fire(id);
 
     if (delayMs === 0) {
       // The server divides long work into slices with such timers. The next slice runs as soon as
       // every socket has been read.
       const immediate = setImmediate(fire);
-      this.#timers.set(id, { dueMs, clear: () => clearImmediate(immediate) });
+      this.#timers.set(id, () => clearImmediate(immediate));
     } else {
-      this.#timers.set(id, { dueMs, clear: setLongTimeout(fire, delayMs) });
+      this.#timers.set(id, setLongTimeout(fire, delayMs));
     }
   }
 
   #fire(id: string): void {
-    this.#clearTimer(id);
+    // A timer must not fire if the server has cleared or reset it in the current turn, although
+    // that effect has not been performed yet.
+    for (const effect of this.#effects.slice(this.#searchedEffects)) {
+      if (effect.type === "timer.set" || effect.type === "timer.clear") this.#clearTimer(effect.id);
+    }
+    this.#searchedEffects = this.#effects.length;
+    if (!this.#timers.has(id)) return;
 
-    // Do not fire if the server has cleared or reset this timer in the current turn: that effect
-    // has not been performed yet.
-    if (this.#effects.some((effect) => "id" in effect && effect.id === id)) return;
+    this.#clearTimer(id);
     this.input({ type: "TIMER", id });
   }
 
-  /**
-   * While thousands of sockets are readable, Node reads up to 49,000 of them before it looks at its
-   * timers. Heartbeats must not wait for that.
-   */
-  #fireDueTimers(): void {
-    const nowMs = environment.monotonicMs();
-    for (const [id, timer] of [...this.#timers]) {
-      if (timer.dueMs <= nowMs && this.#timers.get(id) === timer) this.#fire(id);
-    }
-  }
-
   #clearTimer(id: string): void {
-    this.#timers.get(id)?.clear();
+    this.#timers.get(id)?.();
     this.#timers.delete(id);
   }
 
@@ -547,7 +518,7 @@ class ServerHost {
     if (this.#hasExited) return;
     this.#hasExited = true;
 
-    for (const timer of this.#timers.values()) timer.clear();
+    for (const cancel of this.#timers.values()) cancel();
     this.#timers.clear();
     this.#sockets.closeAll();
     for (const close of this.#closers) close();
