@@ -353,7 +353,7 @@ function secureContextOf({ certificates }: Target): SecureContext | undefined {
 
 /** As many of the requests as a client sends at once. `path` is the node with the value. */
 function batchOfRequests(requests: Requests, path: string): Batch {
-  const { kind, outstanding, size = 0, watch } = requests;
+  const { kind, outstanding, size = 0, watch, behind } = requests;
   const requestAt: Record<Requests["kind"], (index: number) => RawRequest> = {
     exists: (index) => exists(`/absent/${index}`, watch),
     getData: () => getData(path, watch),
@@ -364,7 +364,9 @@ function batchOfRequests(requests: Requests, path: string): Batch {
   };
 
   const indexes = range(Math.min(outstanding, MAX_REQUESTS_OF_BATCH));
-  return batchOf(indexes.map(requestAt[kind]), kind === "exists" ? ErrorCode.NONODE : 0);
+  const first = { sync: sync("/"), create: create(`${LIST}/`, { flags: SEQUENTIAL }) };
+  const batch = [...(behind ? [first[behind]] : []), ...indexes.map(requestAt[kind])];
+  return batchOf(batch, kind === "exists" ? ErrorCode.NONODE : 0);
 }
 
 /** Keeps `outstanding` requests unanswered. `wantsMore` is asked once before each batch. */

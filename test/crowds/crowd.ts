@@ -38,6 +38,9 @@ export interface Requests {
 
   /** Whether a read sets a watch. */
   readonly watch?: boolean;
+
+  /** A request that is sent just before these. "create" adds a child to the list. */
+  readonly behind?: "sync" | "create";
 }
 
 /** The watches that each client holds. The moments that wake clients change all `nodes`. */
@@ -296,7 +299,7 @@ function describeOperation(operation: Operation): string {
   }
 }
 
-function describeRequests({ kind, count, outstanding, size = 0, watch }: Requests): string {
+function describeRequests({ kind, count, outstanding, size = 0, watch, behind }: Requests): string {
   const sizes = {
     exists: "of absent nodes",
     getData: `of ${quantity(size, "byte")}`,
@@ -308,6 +311,7 @@ function describeRequests({ kind, count, outstanding, size = 0, watch }: Request
 
   const words = [`each send ${count.toLocaleString("en")} ${kind} ${sizes[kind]}`];
   if (watch) words.push("with a watch");
+  if (behind) words.push(`behind a ${behind}`);
   if (count > 1) words.push(`(${outstanding.toLocaleString("en")} at a time)`);
   return words.join(" ");
 }

@@ -112,8 +112,8 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   "follower-fails-tls": {
     ...FAILOVER_BESIDE_EVENTS,
     tls: true,
-    cpuShare: 0.25,
-    clients: 250,
+    cpuShare: 0.5,
+    clients: 200,
     background: { clients: 1, kind: "setData", outstanding: 1, watchers: 100 },
   },
   "writes-on-slow-disk": {
@@ -129,7 +129,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   },
   "events-beside-readers": {
     servers: 3,
-    cpuShare: 0.25,
+    cpuShare: 0.5,
     clients: 100,
     moment: "multi",
     watches: { kind: "recursive", nodes: 4000 },
@@ -137,7 +137,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     hasShortSessions: true,
     operation: { kind: "nothing" },
   },
-  "events-throttled": { ...MILLION_WATCHES, servers: 3, cpuShare: 0.25, moment: "session-end" },
+  "events-throttled": { ...MILLION_WATCHES, servers: 3, cpuShare: 0.5, moment: "session-end" },
   "shared-events": {
     ...MILLION_WATCHES,
     moment: "multi",
@@ -150,6 +150,19 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     moment: "writes",
     watches: { kind: "recursive", nodes: 1000, rounds: 150 },
     operation: { kind: "nothing" },
+  },
+  "lists-behind-writes": {
+    servers: 3,
+    clients: 400,
+    isAtOneFollower: true,
+    moment: "signal",
+    operation: { kind: "getChildren", count: 1, outstanding: 1, size: 50_000, behind: "create" },
+  },
+  "reads-behind-syncs": {
+    servers: 3,
+    clients: 1000,
+    moment: "signal",
+    operation: { kind: "getData", count: 30, outstanding: 30, size: 15_000, behind: "sync" },
   },
   "busy-reads": {
     ...ONE_CLIENT,
