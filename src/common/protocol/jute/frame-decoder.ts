@@ -69,6 +69,12 @@ export class FrameDecoder {
     this.bytes = EMPTY_BUFFER;
   }
 
+  /** Lets go of the last frame, which would otherwise stay in memory until more bytes arrive. */
+  releaseFrame(): void {
+    this.#queue.bytes = EMPTY_BUFFER;
+    this.bytes = EMPTY_BUFFER;
+  }
+
   /**
    * Sets `bytes`, `start` and `end` to the next frame. Returns false if it has not arrived
    * completely.

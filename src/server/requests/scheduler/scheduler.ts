@@ -294,6 +294,7 @@ export class Scheduler {
       this.#connections.drop(connection, error.message);
     } finally {
       account.isBeingRead = false;
+      connection.decoder.releaseFrame();
     }
 
     this.#outputBytes += connection.unflushedBytes - bytesBefore;
