@@ -12,8 +12,8 @@ import { type Threshold, threshold } from "./threshold.ts";
 export type Stopwatch = () => number;
 
 /**
- * The time in ms that a turn has for preparing txns, and the same again for applying them, and for
- * answering syncs. Ordinary batches fit into it, and are not divided.
+ * The time in ms that a turn has for preparing txns, and the same again for applying them.
+ * Ordinary batches fit into it, and are not divided.
  */
 export const TXN_SLICE_MS = threshold("time for txns", 20, 0.01);
 

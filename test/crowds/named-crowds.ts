@@ -128,7 +128,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     operation: { kind: "multi", count: 1, outstanding: 1, size: 10_000 },
   },
   "events-beside-readers": {
-    servers: 3,
+    servers: 1,
     cpuShare: 0.5,
     clients: 100,
     moment: "multi",

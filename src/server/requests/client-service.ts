@@ -319,7 +319,6 @@ export class ClientService {
     const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    const hasSyncsLeft = this.#requests.continueSyncs();
     const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
 
     // A client for which a watch event was left out must be disconnected before any output is sent.
@@ -337,7 +336,7 @@ export class ClientService {
 
     // Work that is left needs another turn, which nothing else may cause: a paused client is not
     // read, and only waits for its answers.
-    const hasAnswersLeft = hasWordsLeft || hasSyncsLeft || hasRequestsLeft;
+    const hasAnswersLeft = hasWordsLeft || hasRequestsLeft;
     const { hasOutputLeft } = this.#connections;
     if (hasAnswersLeft || hasWatchesLeft || hasOutputLeft) askForTurn(effects);
 

@@ -23,7 +23,6 @@ import { intAt } from "../../common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
-import { TimeSlice, TXN_SLICE_MS } from "../../common/time-slice.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import type { Audit } from "./audit.ts";
 import {
@@ -50,9 +49,8 @@ import {
 } from "./connection/request-queue.ts";
 import { asksForFeatures, type KeeperFeatures } from "./keeper/features.ts";
 import { answerBytes } from "./read/answer-size.ts";
-import { isSetWatches, type Reads } from "./read/reads.ts";
+import type { Reads } from "./read/reads.ts";
 import { type Executor, Scheduler } from "./scheduler/scheduler.ts";
-import { SMALL_BYTES } from "./scheduler/small-requests.ts";
 import { KeeperWrite } from "./write/keeper-write.ts";
 import { saysSessionMoved, writeTxnReply } from "./write/txn-reply.ts";
 
@@ -108,10 +106,6 @@ export class Requests implements Executor {
   /** Syncs that wait for the ensemble, oldest first. Their connections may have ended. */
   #syncs: { readonly connection: ClientConnection; readonly request: PendingRequest }[] = [];
 
-  /** How many of those the ensemble has answered, and a turn's time for their clients. */
-  #completeSyncs = 0;
-  readonly #syncSlice: TimeSlice;
-
   constructor(
     options: RequestsOptions,
     connections: Connections,
@@ -124,7 +118,6 @@ export class Requests implements Executor {
     this.#reads = reads;
     this.#logins = logins;
     this.#keeper = keeper;
-    this.#syncSlice = new TimeSlice(options.stopwatch, TXN_SLICE_MS);
     this.scheduler = new Scheduler(options, connections, reads, this);
 
     const handlers: HandlersOf<ServerConnectionHot, ConnectionFunctions> = {
@@ -162,7 +155,6 @@ export class Requests implements Executor {
   suspend(): void {
     this.#upstream = null;
     this.#syncs = [];
-    this.#completeSyncs = 0;
     this.#keepsWrites = true;
     this.#stepAll(events.LEADER_LOST);
   }
@@ -172,7 +164,6 @@ export class Requests implements Executor {
     this.#upstream = null;
     this.orphans.clear();
     this.#syncs = [];
-    this.#completeSyncs = 0;
     this.scheduler.clear();
   }
 
@@ -203,28 +194,20 @@ export class Requests implements Executor {
     // would then see it.
     if (kindOf(request.op) === RequestKind.write) return queue.syncs > 0;
 
-    // A queued read is answered all at once, so a long one stays out of the queue.
-    if (queue.head === null) return false;
-    const hasSteps = takesSteps(request.op, request.end - request.start);
-    return hasSteps || !limits.hasRoomForRead(connection, request);
+    // A queued read is answered in the time for txns, so a long one stays out of the queue.
+    return queue.head !== null && !limits.hasRoomForRead(connection, request);
   }
 
-  execute(connection: ClientConnection, request: PendingRequest): boolean {
+  execute(connection: ClientConnection, request: PendingRequest): void {
     const { xid, op, bytes, start, end, receivedMs } = request;
 
     if (kindOf(op) === RequestKind.write) {
       this.#submit(connection, request);
-      return true;
-    }
-
-    if (connection.queue.head !== null) {
+    } else if (connection.queue.head !== null) {
       this.#push(connection, request);
-      return true;
+    } else {
+      this.#answer(connection, xid, op, bytes, start, end, receivedMs);
     }
-
-    const hasStepsLeft = this.#reads.continueSetWatches(connection, request);
-    if (!hasStepsLeft) this.#answer(connection, xid, op, bytes, start, end, receivedMs);
-    return !hasStepsLeft;
   }
 
   throttle(connection: ClientConnection, xid: number, op: number): void {
@@ -400,30 +383,10 @@ export class Requests implements Executor {
 
   /** The oldest pending sync is complete. */
   synced(): void {
-    if (this.#completeSyncs < this.#syncs.length) this.#completeSyncs++;
-    this.#answerSyncs();
-  }
+    const oldest = this.#syncs.shift();
+    if (oldest === undefined) return;
 
-  /** Called at the end of each turn. Returns whether complete syncs are left for the next one. */
-  continueSyncs(): boolean {
-    this.#answerSyncs();
-    this.#syncSlice.renew();
-    return this.#completeSyncs > 0;
-  }
-
-  /** The syncs of a crowd are complete all at once, and each may have reads behind it. */
-  #answerSyncs(): void {
-    while (this.#completeSyncs > 0 && !this.#syncSlice.isOver()) {
-      this.#completeSyncs--;
-      const { connection, request } = required(
-        this.#syncs.shift(),
-        "Each sync that was counted as complete is in the list of waiting syncs.",
-      );
-      this.#answerSync(connection, request);
-    }
-  }
-
-  #answerSync(connection: ClientConnection, request: PendingRequest): void {
+    const { connection, request } = oldest;
     if (!this.#step(connection, request, events.SYNCED)) return;
 
     assert(
@@ -552,15 +515,15 @@ export class Requests implements Executor {
         (this.#upstream === null || head.receivedMs <= connection.handshake.heldUntilMs));
 
     // The usual case, which creates no object for the request.
-    if (isNext && !takesSteps(op, end - start)) {
+    if (isNext) {
       this.#answer(connection, xid, op, bytes, start, end, this.nowMs);
       return;
     }
 
-    // The read waits: for its first step, or for earlier requests.
+    // The read waits for earlier requests.
     const request = this.#copies.keep(new PendingRequest(xid, op, this.nowMs, bytes, start, end));
     request.chargeBytes += answerBytes(this.#options.database.tree, op, bytes, start, end);
-    if (isNext || this.mustWait(connection, request)) {
+    if (this.mustWait(connection, request)) {
       this.scheduler.defer(connection, request);
     } else {
       this.#push(connection, request);
@@ -788,9 +751,4 @@ export class Requests implements Executor {
       upstream.submit(forwarded);
     }
   }
-}
-
-/** Whether this is a long setWatches, which is done in steps so that others are served between. */
-function takesSteps(op: number, recordBytes: number): boolean {
-  return isSetWatches(op) && recordBytes > SMALL_BYTES.value;
 }

@@ -116,3 +116,8 @@ export function isThrottlable(op: number): boolean {
 
   return mayWait && op !== OpCode.ping && op !== OpCode.closeSession;
 }
+
+/** Whether the opcode is that of either version of setWatches. */
+export function isSetWatches(op: number): boolean {
+  return op === OpCode.setWatches || op === OpCode.setWatches2;
+}

@@ -7,8 +7,13 @@ import { intAt, JuteError, JuteReader } from "../../../common/protocol/jute/jute
 import { keeperReadTypes } from "../../../common/protocol/keeper.ts";
 import { readOpType } from "../../../common/protocol/multi.ts";
 import { KeeperOpCode, OpCode } from "../../../common/protocol/opcodes.ts";
+import { threshold } from "../../../common/threshold.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
+import { isSetWatches } from "../base/request-kinds.ts";
+
+/** A request is small if neither it nor its answer is longer than this. */
+export const SMALL_BYTES = threshold("small request", 4096, 140);
 
 /** Enough for an answer without data, or for a header and a Stat. */
 const SMALL_REPLY_BYTES = 128;
@@ -73,6 +78,9 @@ export function answerBytes(
 
   // These may visit the whole tree, even for a short answer.
   if (op === OpCode.getEphemerals || op === OpCode.getAllChildrenNumber) return MAX_MEASURED_BYTES;
+
+  // Each path takes time, and may cause an event.
+  if (isSetWatches(op) && end - at > SMALL_BYTES.value) return MAX_MEASURED_BYTES;
 
   if (!dependsOnNode(op) || end - at < LENGTH_BYTES) return SMALL_REPLY_BYTES;
 

@@ -37,11 +37,11 @@ import { READS_PER_GROUP } from "../../tree/store/cache-warmer.ts";
 import type { Znode } from "../../tree/store/znode-records.ts";
 import { setWatches } from "../../tree/watches/set-watches.ts";
 import type { WatchKind, WatchSelection, WatchTable } from "../../tree/watches/watch-table.ts";
+import { isSetWatches } from "../base/request-kinds.ts";
 import type { ServingConfig } from "../base/serving-options.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
 import { WARNING_SHARE } from "../connection/client-memory.ts";
 import { beginReply, endReply, LENGTH_PREFIX_BYTES } from "../connection/reply.ts";
-import type { PendingRequest } from "../connection/request-queue.ts";
 import type { KeeperFeatures } from "../keeper/features.ts";
 import { KeeperReads } from "../keeper/keeper-reads.ts";
 import { findMultiRead, type MultiRead } from "./answer-size.ts";
@@ -122,9 +122,6 @@ export class Reads {
   /** Set by a read whose answer has a long part, which `answer` appends without a copy. */
   #longPart: LongPart | null = null;
 
-  /** The remaining steps of each long setWatches that is in progress. */
-  readonly #setWatchesSteps = new WeakMap<ClientConnection, Iterator<void, void>>();
-
   constructor(
     database: Database,
     watches: WatchTable<ClientConnection>,
@@ -183,40 +180,6 @@ export class Reads {
 
     this.#longPart = null;
     return endWithLongPart(connection, start, this.#database.tree, longPart);
-  }
-
-  /**
-   * Takes one step of a long setWatches, which registers some of its watches. Returns whether steps
-   * are left for a later turn; if not, `answer` completes the request. For any other request, does
-   * nothing and returns false.
-   */
-  continueSetWatches(
-    connection: ClientConnection,
-    { op, bytes, start, end }: PendingRequest,
-  ): boolean {
-    if (!isSetWatches(op)) return false;
-
-    let steps = this.#setWatchesSteps.get(connection);
-    if (steps === undefined) {
-      this.#reader.reset(bytes, start, end);
-      try {
-        steps = this.#watchesToSet(connection, op);
-      } catch (error) {
-        // `answer` will find the same error, and reply with it.
-        if (!(error instanceof JuteError)) throw error;
-        return false;
-      }
-      this.#setWatchesSteps.set(connection, steps);
-    }
-
-    const { done } = steps.next();
-    this.#checkWatchMemory(connection);
-    return !done;
-  }
-
-  /** Whether a long setWatches is in progress. */
-  isSettingWatches(connection: ClientConnection): boolean {
-    return this.#setWatchesSteps.has(connection);
   }
 
   /**
@@ -614,14 +577,9 @@ export class Reads {
 
   /** Restores the watches of a client that has reconnected. */
   #setWatches(connection: ClientConnection, op: number): number {
-    // All steps of a long setWatches have been taken in earlier calls of `continueSetWatches`.
-    const isDone = this.#setWatchesSteps.delete(connection);
-    if (isDone) return ErrorCode.OK;
-
     try {
-      const steps = this.#watchesToSet(connection, op);
-      let step = steps.next();
-      while (!step.done) step = steps.next();
+      const lists = (op === OpCode.setWatches ? SetWatches : SetWatches2).read(this.#reader);
+      setWatches(this.#database.tree, this.#watches, connection, lists, this.#notifyOfMissed);
 
       this.#checkWatchMemory(connection);
       return ErrorCode.OK;
@@ -629,13 +587,6 @@ export class Reads {
       if (!(error instanceof JuteError)) throw error;
       return ErrorCode.MARSHALLINGERROR;
     }
-  }
-
-  /** Decodes a setWatches. Each step of the iterator registers some of its watches. */
-  #watchesToSet(connection: ClientConnection, op: number): Iterator<void, void> {
-    const lists =
-      op === OpCode.setWatches ? SetWatches.read(this.#reader) : SetWatches2.read(this.#reader);
-    return setWatches(this.#database.tree, this.#watches, connection, lists, this.#notifyOfMissed);
   }
 
   /** Reads the path of a request that has no other field, and looks it up. */
@@ -654,11 +605,6 @@ export class Reads {
 /** The frequent requests whose record begins with the path of the node that they need. */
 function startsWithPath(op: number): boolean {
   return op === OpCode.getData || op === OpCode.exists || op === OpCode.setData;
-}
-
-/** Whether the opcode is that of either version of setWatches. */
-export function isSetWatches(op: number): boolean {
-  return op === OpCode.setWatches || op === OpCode.setWatches2;
 }
 
 function hasNul(bytes: Buffer, start: number, end: number): boolean {

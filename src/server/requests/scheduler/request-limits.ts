@@ -4,7 +4,7 @@ import type { BudgetSettings, LimitSettings } from "../../config/settings.ts";
 import { kindOf, RequestKind } from "../base/request-kinds.ts";
 import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
-import { SMALL_BYTES } from "./small-requests.ts";
+import { SMALL_BYTES } from "../read/answer-size.ts";
 
 /**
  * The most that one connection's reads may ask for while they wait for its writes. They are all

@@ -8,7 +8,7 @@
  * - A connection that has requests left after its share, or exceeds one of the `RequestLimits`, is
  *   *paused*: its socket is not read, and it joins the *line*. At the end of each turn, the line is
  *   served for a second slice, longest waiting first.
- * - A few *small* requests, such as a ping, do not join the line (small-requests.ts).
+ * - A single *small* request, such as a ping, does not join the line (small-requests.ts).
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
  *
@@ -22,13 +22,13 @@ import { threshold } from "../../../common/threshold.ts";
 import { TimeSlice } from "../../../common/time-slice.ts";
 import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../base/request-kinds.ts";
 import type { ServingOptions } from "../base/serving-options.ts";
-import { type ClientConnection, HIGH_WATER_BYTES } from "../connection/client-connection.ts";
+import type { ClientConnection } from "../connection/client-connection.ts";
 import { canBePaused, isPaused } from "../connection/connection-table.ts";
 import type { Connections } from "../connection/connections.ts";
 import type { PendingRequest } from "../connection/request-queue.ts";
 import { MIN_PREFETCH_BYTES, type Reads } from "../read/reads.ts";
 import { RequestLimits } from "./request-limits.ts";
-import { hasOnlySmallRequests } from "./small-requests.ts";
+import { hasOneSmallRequest } from "./small-requests.ts";
 
 /** The time in ms for the clients whose requests arrive in a turn, and again for the line. */
 const SLICE_MS = threshold("time for clients", 5, 0.01);
@@ -66,8 +66,8 @@ export interface Executor {
   /** Whether this request must wait for earlier ones of its client. */
   mustWait(connection: ClientConnection, request: PendingRequest): boolean;
 
-  /** Executes a request that was deferred. Returns false if only a part of it has been done. */
-  execute(connection: ClientConnection, request: PendingRequest): boolean;
+  /** Executes a request that was deferred. */
+  execute(connection: ClientConnection, request: PendingRequest): void;
 
   /** Refuses the next request, which has waited longer than `throttledOpWaitTime`. */
   throttle(connection: ClientConnection, xid: number, op: number): void;
@@ -89,9 +89,6 @@ export class Scheduler {
   /** Whether a connection in the line waits for nothing but its share. */
   #isShareAwaited = false;
 
-  /** The answers of this slice, in bytes. Sending them takes time too, but only after the turn. */
-  #outputBytes = 0;
-
   constructor(options: ServingOptions, connections: Connections, reads: Reads, executor: Executor) {
     this.#options = options;
     this.#connections = connections;
@@ -106,14 +103,16 @@ export class Scheduler {
     if (connection.account.isBeingRead || !this.#executor.accepts(connection)) return;
 
     const nowMs = this.#options.stopwatch();
-    const isCrowded = this.#isSliceUsedUp(nowMs) || this.#isShareAwaited;
+    const isCrowded = this.#slice.isOver(nowMs) || this.#isShareAwaited;
+    const mustWait =
+      isCrowded &&
+      this.#hasRequestToPostpone(connection) &&
+      !hasOneSmallRequest(connection.decoder, this.#options.database.tree);
 
-    if (!isCrowded || !this.#hasRequestToPostpone(connection)) {
-      this.#serve(connection, nowMs + SLICE_MS.value / MIN_SHARES);
-    } else if (!this.#isCheap(connection)) {
+    if (mustWait) {
       this.#awaitShare(connection);
     } else {
-      this.#serve(connection, Number.POSITIVE_INFINITY);
+      this.#serve(connection, nowMs + SLICE_MS.value / MIN_SHARES);
     }
   }
 
@@ -126,12 +125,7 @@ export class Scheduler {
       "No further request of a connection is read while an earlier one is postponed.",
     );
     connection.account.deferred = request;
-
-    if (this.#executor.mustWait(connection, request)) {
-      this.#pause(connection);
-    } else {
-      this.#awaitShare(connection);
-    }
+    this.#pause(connection);
   }
 
   /**
@@ -140,9 +134,9 @@ export class Scheduler {
    * @returns whether another turn must be scheduled
    */
   endTurn(markActive: (connection: ClientConnection) => void): boolean {
-    this.#renewSlice();
+    this.#slice.renew();
     this.#serveLine(markActive);
-    this.#renewSlice();
+    this.#slice.renew();
 
     return this.#isShareAwaited || this.limits.needsRound;
   }
@@ -185,23 +179,10 @@ export class Scheduler {
 
   // ---- who is served now
 
-  #isSliceUsedUp(nowMs: number): boolean {
-    return this.#slice.isOver(nowMs) || this.#outputBytes > HIGH_WATER_BYTES.value;
-  }
-
-  #renewSlice(): void {
-    this.#slice.renew();
-    this.#outputBytes = 0;
-  }
-
   /** False if the connection cannot be paused, or its next request has not arrived completely. */
   #hasRequestToPostpone({ state, decoder }: ClientConnection): boolean {
     if (!canBePaused[state]) return false;
     return decoder.pendingBytes > 0 && decoder.pendingBytes >= decoder.awaitedFrameBytes;
-  }
-
-  #isCheap(connection: ClientConnection): boolean {
-    return hasOnlySmallRequests(connection.decoder, this.#options.database.tree);
   }
 
   /** Resumes paused connections, one after another, until the slice is used up. */
@@ -230,7 +211,7 @@ export class Scheduler {
       }
 
       const nowMs = stopwatch();
-      if (this.#isSliceUsedUp(nowMs) || counters.outstanding > maxOutstanding) {
+      if (this.#slice.isOver(nowMs) || counters.outstanding > maxOutstanding) {
         this.#isShareAwaited = true;
         break;
       }
@@ -280,7 +261,6 @@ export class Scheduler {
   /** Executes the connection's requests, until the stopwatch shows `untilMs` or a limit is met. */
   #serve(connection: ClientConnection, untilMs: number): void {
     const { account } = connection;
-    const bytesBefore = connection.unflushedBytes;
     account.isBeingRead = true;
 
     try {
@@ -296,21 +276,17 @@ export class Scheduler {
       account.isBeingRead = false;
       connection.decoder.releaseFrame();
     }
-
-    this.#outputBytes += connection.unflushedBytes - bytesBefore;
   }
 
   #executeDeferred(connection: ClientConnection, request: PendingRequest, untilMs: number): void {
     connection.account.deferred = null;
 
-    // A request that has waited too long is refused, unless a part of it has been executed.
     const isLate =
       isThrottlable(request.op) && this.limits.isLate(request.receivedMs, this.#executor.nowMs);
-    if (isLate && !this.#reads.isSettingWatches(connection)) {
+    if (isLate) {
       this.#executor.throttle(connection, request.xid, request.op);
     } else {
-      const isDone = this.#executor.execute(connection, request);
-      if (!isDone) return this.defer(connection, request);
+      this.#executor.execute(connection, request);
     }
 
     this.limits.endUpload(connection);

@@ -6,10 +6,10 @@
  * Otherwise the watch is registered again.
  */
 
+import { reportProgress } from "../../../common/progress.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
-import { threshold } from "../../../common/threshold.ts";
 import type { DataTree } from "../data-tree.ts";
-import { type WatchKind, type WatchTable, weightOf } from "./watch-table.ts";
+import type { WatchKind, WatchTable } from "./watch-table.ts";
 
 type Paths = readonly (string | null)[] | null;
 
@@ -28,28 +28,20 @@ export interface SetWatchesLists {
   readonly persistentRecursiveWatches?: Paths;
 }
 
-/** The work is paused after this many watches, which take about a millisecond to register. */
-const WATCHES_PER_SLICE = threshold("restored watches", 1000, 1);
-
 /**
  * Registers the watches that still apply, and calls `missedEvent` for the others. A node that was
  * created and deleted in the meantime is not noticed.
- *
- * There may be tens of thousands of watches, so the generator yields after each slice, and the
- * caller may then apply txns. If a txn changes a path that has not been handled yet, that change is
- * reported as missed too.
  */
-export function* setWatches<W extends object>(
+export function setWatches<W extends object>(
   tree: DataTree,
   watches: WatchTable<W>,
   watcher: W,
   lists: SetWatchesLists,
   missedEvent: (watcher: W, type: EventType, path: string) => void,
-): Generator<void, void> {
-  let budget = WATCHES_PER_SLICE.value;
-
+): void {
   for (const { paths, kind, missed } of watchGroups(tree, lists)) {
     for (const path of paths ?? []) {
+      reportProgress();
       if (path === null) continue;
 
       const event = missed(path);
@@ -57,12 +49,6 @@ export function* setWatches<W extends object>(
         watches.add(watcher, path, kind);
       } else {
         missedEvent(watcher, event, path);
-      }
-
-      budget -= weightOf(path);
-      if (budget <= 0) {
-        budget = WATCHES_PER_SLICE.value;
-        yield;
       }
     }
   }

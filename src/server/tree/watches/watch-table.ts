@@ -88,7 +88,7 @@ const REMOVALS_PER_TURN = threshold("removed watches", 2000, 1);
  * The cost of adding or removing a watch on this path, where a short path costs 1. Every 64
  * characters count as one more watch.
  */
-export function weightOf(path: string): number {
+function weightOf(path: string): number {
   return 1 + (path.length >>> 6);
 }
 
