@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
-const SIZE = 24 * 2 ** 20;
+const SIZE = 32 * 2 ** 20;
 
 /** A file that starts with `text`, followed by zeros. */
 async function preallocated(
@@ -65,7 +65,7 @@ onLinux("a log in a file that was made long enough", () => {
       1,
       65 * 2 ** 16,
       65 * 2 ** 16 + 1,
-      9_000_000,
+      17_000_000,
       17,
     ];
 

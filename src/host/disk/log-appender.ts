@@ -18,7 +18,7 @@ const BLOCK_BYTES = 4096;
  * Room for the largest group, since each part of one would cost a sync. Pages that are never used
  * cost nothing.
  */
-const MEMORY_BYTES = 4 * 2 ** 20 + 2 ** 16;
+const MEMORY_BYTES = 16 * 2 ** 20 + 2 ** 16;
 
 /**
  * WebAssembly memory starts at a page boundary, unlike a Buffer. It is used only for that; no code

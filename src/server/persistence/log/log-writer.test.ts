@@ -58,7 +58,7 @@ describe("group commit", () => {
 
   test("the size of a group is limited, and larger amounts are written in several groups", () => {
     const server = StorageHarness.fresh();
-    const bytes = 1_000_000;
+    const bytes = MAX_GROUP_BYTES.value / 4;
     server.logDurably(1, 10, bytes);
     const sizes = writes(server).map((write) =>
       write.bytes.reduce((size, part) => size + part.length, 0),

@@ -19,7 +19,7 @@ import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from ".
 const INITIAL_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
 
 /** No group is larger, unless it has a single entry. This limits how long a torn write can be. */
-export const MAX_GROUP_BYTES = threshold("largest group", 4 * 2 ** 20, 400);
+export const MAX_GROUP_BYTES = threshold("largest group", 16 * 2 ** 20, 400);
 
 /** About this many txns lie between two places at which a reader of the current file can begin. */
 const TXNS_PER_BOOKMARK = threshold("log bookmark", 10_000, 5);
