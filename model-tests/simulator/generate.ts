@@ -295,12 +295,6 @@ const MAX_HOLDS_MS: Readonly<Record<string, number>> = { "connection-storm": 40 
 /** This threshold causes an election every few txns, so it is lowered less often than others. */
 const SHORT_EPOCHS = "zxids of an epoch";
 
-/**
- * With this threshold, a setWatches takes several turns. The oracle expects it to see one tree, so
- * neither another client nor the removal of containers may write meanwhile.
- */
-const SLICED_SET_WATCHES = "restored watches";
-
 /** Features with which production's client gives up, or that the history checker does not know. */
 const NOT_WITH_WORKLOADS = [
   "sessions that stay local",
@@ -484,7 +478,7 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const hasProductionClients =
     hasWorkload ||
     NEMESES.some((nemesis) => nemesis.kind === "clients" && operations.includes(nemesis.name));
-  const clients = drawClients(name, wanted, random);
+  const clients = drawClients(name, random);
   const fits = (option: string) =>
     !(hasLargeValues && NOT_WITH_LARGE.includes(option)) &&
     !(hasProductionClients && NOT_WITH_WORKLOADS.includes(option)) &&
@@ -493,7 +487,6 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
       option === UNSYNCED_LOG && operations.some((operation) => NEED_SYNCED_LOG.includes(operation))
     ) &&
     (option !== "frequent removals" || (hasFewFaults && clients > 1)) &&
-    (option !== SLICED_SET_WATCHES || (clients === 1 && !hasProductionClients)) &&
     !(voters < 3 && option === "the leader serves no clients");
 
   const neededFeatures = operations.flatMap((operation) => FEATURES_OF_OPERATIONS[operation] ?? []);
@@ -614,8 +607,7 @@ function drawServers(
   return { voters, observers: mayHaveObservers ? observers : 0 };
 }
 
-function drawClients(profile: ProfileName, wanted: readonly string[], random: Random): number {
-  if (wanted.includes(`threshold:${SLICED_SET_WATCHES}`)) return 1;
+function drawClients(profile: ProfileName, random: Random): number {
   if (profile === "leaders") return random.int(1, 2);
   return profile === "moves" || random.chance(0.3) ? random.int(1, 4) : random.int(2, 4);
 }

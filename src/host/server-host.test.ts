@@ -1,12 +1,16 @@
 /** What a server assumes of turns, timers, its exit and its directories (docs/host-contract.md). */
+
+import { execFileSync } from "node:child_process";
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, test, vi } from "vitest";
+import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { BOTH_HOSTS, RealHost, type ScriptedHost } from "../../harness/hosts/scripted-host.ts";
 import { connectToItself, listen, QUIET_MS } from "../../harness/hosts/socket-contract.ts";
 import type { Effect } from "../common/io/inputs-and-effects.ts";
+import { ITEMS_PER_REPORT, onProgress } from "../common/progress.ts";
 import { MembershipFiles } from "./config/membership-files.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
+import { environment } from "./environment.ts";
 
 const HOUR_MS = 3_600_000;
 
@@ -157,13 +161,49 @@ describe("on the real host", () => {
     expect(String(await accepted.receives(4))).toBe("ping");
   });
 
-  test("an endless series of inputs lets a timer fire that is due", async () => {
+  test("a long series of inputs reports progress, so that other servers are asked to wait", async () => {
     const host = await RealHost.start();
-    host.emit(setTimer("heartbeat", 0));
-    for (let inputs = 0; inputs < 5000; inputs++) host.emit();
+    const report = vi.fn();
+    onTestFinished(onProgress(report));
+    for (let inputs = 0; inputs < ITEMS_PER_REPORT; inputs++) host.emit();
 
-    expect(firedTimers(host)).toEqual(["heartbeat"]);
+    expect(report).toHaveBeenCalled();
   });
+
+  test.for([
+    { acceptMs: 0, perTurn: [12] },
+    { acceptMs: 10, perTurn: [3, 3, 3, 3] },
+  ])(
+    "a turn goes on accepting for its slice: $acceptMs ms for each",
+    async ({ acceptMs, perTurn }) => {
+      let nowMs = 0;
+      const clock = vi.spyOn(environment, "monotonicMs").mockImplementation(() => nowMs);
+      onTestFinished(() => clock.mockRestore());
+
+      const host = await RealHost.start();
+      const port = await listen(host, "client");
+
+      const accepted: number[] = [];
+      let inTurn = 0;
+      host.react = ({ type }) => {
+        if (type === "SOCKET_ACCEPTED") {
+          inTurn++;
+          nowMs += acceptMs;
+        } else if (type === "TURN_ENDED" && inTurn > 0) {
+          accepted.push(inTurn);
+          inTurn = 0;
+        }
+        return [];
+      };
+
+      // This process is blocked meanwhile, so all connections wait in the kernel's queue.
+      const script = `for (let i = 0; i < 12; i++) net.connect(${port}, "127.0.0.1", function () { this.unref(); })`;
+      execFileSync(process.execPath, ["-e", script]);
+      await host.until("all", () => host.inputsOf("SOCKET_ACCEPTED").length === 12 && inTurn === 0);
+
+      expect(accepted).toEqual(perTurn);
+    },
+  );
 
   test.for(["STOP", "TURN_ENDED"])(
     "an exception at %s ends the server, and nothing of that turn is performed",

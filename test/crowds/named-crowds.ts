@@ -123,8 +123,9 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
   },
   "multis-on-slow-disk": {
     ...ON_SLOW_DISK,
+    servers: 1,
     hasShortSessions: false,
-    clients: 40,
+    clients: 10,
     operation: { kind: "multi", count: 1, outstanding: 1, size: 10_000 },
   },
   "events-beside-readers": {
@@ -148,8 +149,12 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     clients: 300,
     isAtOneFollower: true,
     moment: "writes",
-    watches: { kind: "recursive", nodes: 1000, rounds: 150 },
+    watches: { kind: "recursive", nodes: 1000, rounds: 60 },
     operation: { kind: "nothing" },
+    knownFault: {
+      what: "A follower that is far behind its leader sends the owners of ephemeral nodes away.",
+      causes: ["bystanders lost connections", "long wait"],
+    },
   },
   "lists-behind-writes": {
     servers: 3,

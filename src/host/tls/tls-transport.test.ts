@@ -123,28 +123,38 @@ test.skipIf(!openssl)(
   },
 );
 
+async function listeningServer({ memoryBytes }: { readonly memoryBytes: number }) {
+  const keyStoreLocation = new Authority(temporaryDirectory()).issue("server", "/CN=server");
+  const settings = { ...DEFAULTS.quorumTls, keyStoreLocation, detectionTimeoutMs: 600_000 };
+  const logger = () => {};
+  const context = new LiveContext(settings, "ssl.quorum.", logger);
+  const transport = new TlsTransport({
+    context,
+    settings,
+    accepts: "both",
+    connects: "tls",
+    acceptedHosts: null,
+    memoryBytes,
+    logger,
+    portName: "port",
+  });
+  const server = transport.server(
+    () => {},
+    () => {},
+  );
+  await once(server.listen(0, "127.0.0.1"), "listening");
+
+  onTestFinished(() => {
+    server.close();
+    context.close();
+  });
+  return server;
+}
+
 test.skipIf(!openssl)(
   "when the memory for handshakes is used up, the oldest is closed",
   async () => {
-    const keyStoreLocation = new Authority(temporaryDirectory()).issue("server", "/CN=server");
-    const settings = { ...DEFAULTS.quorumTls, keyStoreLocation, detectionTimeoutMs: 600_000 };
-    const logger = () => {};
-    const context = new LiveContext(settings, "ssl.quorum.", logger);
-    const transport = new TlsTransport({
-      context,
-      settings,
-      accepts: "both",
-      connects: "tls",
-      acceptedHosts: null,
-      memoryBytes: 1,
-      logger,
-      portName: "port",
-    });
-    const server = transport.server(
-      () => {},
-      () => {},
-    );
-    await once(server.listen(0, "127.0.0.1"), "listening");
+    const server = await listeningServer({ memoryBytes: 1 });
 
     const dial = () => connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
     const older = dial();
@@ -152,11 +162,27 @@ test.skipIf(!openssl)(
     const newer = dial();
     onTestFinished(() => {
       for (const socket of [older, newer]) socket.destroy();
-      server.close();
-      context.close();
     });
 
     await expect.poll(() => older.closed).toBe(true);
     expect(newer.closed).toBe(false);
   },
 );
+
+test.skipIf(!openssl)("of the clients in the kernel's queue, the newest comes first", async () => {
+  const server = await listeningServer({ memoryBytes: 2 ** 25 });
+  const { port } = server.address() as AddressInfo;
+
+  // The server answers this record with an alert. All these clients connect before it accepts one.
+  const invalidHello = Buffer.from("160301000401000000", "hex");
+  const answered: number[] = [];
+  const clients = Array.from({ length: 50 }, async (_, index) => {
+    const socket = connect(port, "127.0.0.1").on("error", () => {});
+    socket.resume().write(invalidHello);
+    await new Promise((resolve) => socket.on("close", resolve));
+    answered.push(index);
+  });
+  await Promise.all(clients);
+
+  expect(answered.indexOf(49)).toBeLessThan(5);
+});

@@ -12,7 +12,7 @@ import { LearnerHistory } from "./learner/learner-history.ts";
 
 const zxid = (counter: number): Zxid => makeZxid(1, counter);
 const entry = (counter: number): Buffer => Buffer.from([counter]);
-const txn = {} as Txn;
+const txn = { body: {} } as Txn;
 
 type Step = readonly [name: string, counter: number];
 const steps = (...names: string[]) =>

@@ -8,6 +8,7 @@ import { create, exists, ping, remove, setData } from "../../../../harness/wire/
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../../common/io/timers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import type { ServingConfig } from "../base/serving-options.ts";
 import type { WriteRequest } from "../base/upstream.ts";
 
 const EPHEMERAL = { flags: 1 };
@@ -15,7 +16,7 @@ const EPHEMERAL = { flags: 1 };
 /**
  * A follower with a session of 6 s, which owns a lock or nothing. The test confirms its reports.
  */
-function follower(owns: "a lock" | "nothing" = "a lock") {
+function follower(owns: "a lock" | "nothing" = "a lock", config: Partial<ServingConfig> = {}) {
   const deadlinesMs = new Map<string, number>();
   const timers = new Timers((id, delayMs) => {
     deadlinesMs.set(id, server.time.ms + (delayMs ?? Number.POSITIVE_INFINITY));
@@ -23,7 +24,7 @@ function follower(owns: "a lock" | "nothing" = "a lock") {
 
   const reports: number[] = [];
   const charts = Object.assign(chartsWithoutTimers(), { timers });
-  const server = new StandaloneServer({}, null, charts, false);
+  const server = new StandaloneServer(config, null, charts, false);
   const renew = (sessions: readonly unknown[]) => reports.push(sessions.length);
   server.service.open(Object.assign(server, { mode: "follower", renew }));
 
@@ -102,6 +103,49 @@ test("without a confirmation, an owner is sent away after half of its timeout, a
   const again = server.accept();
   expect(again.connect({ sessionId: client.sessionId })).toBeNull();
   expect(again.closed).toBe(true);
+});
+
+describe.for([false, true])("with localSessionsEnabled=%s,", (isEnabled) => {
+  const config = { localSessionsEnabled: isEnabled, localSessionsUpgradingEnabled: isEnabled };
+
+  test("a follower that is behind does not blame its leader", () => {
+    const { server, client, wait, tick } = follower("a lock", config);
+    Object.assign(server, { isBehind: true });
+    client.ask(...ping);
+    tick();
+    wait(3000);
+
+    const [ofSession, warning] = server.logMessages.slice(-2).map(({ message }) => message);
+    expect(ofSession).toContain("this server is too far behind its leader");
+    expect(warning).toContain("this server applies transactions more slowly");
+  });
+
+  test("a reader is sent away when the leader has been silent for syncLimit", () => {
+    const limit = { syncLimitTicks: 2, tickTimeMs: 2000 };
+    const { server, client, wait, tick } = follower("nothing", { ...config, ...limit });
+    Object.assign(server, { leaderHeardMs: server.time.ms });
+    client.ask(...ping);
+    tick();
+
+    wait(3900);
+    expect(client.closed).toBe(false);
+    wait(200);
+    expect(client.closed).toBe(true);
+  });
+});
+
+test("a client that waits for a new session outlasts a confirmation that is overdue", () => {
+  const { server, client, wait, tick } = follower("nothing");
+  client.ask(...ping);
+  tick();
+
+  server.immediate = false;
+  const newcomer = server.accept();
+  newcomer.connect({ timeOut: 6000 });
+  wait(4000);
+  server.turn(() => server.commit());
+
+  expect(newcomer.connectResponse()?.timeOut).toBe(6000);
 });
 
 test("the deadlines of a thousand owners share their checks", () => {

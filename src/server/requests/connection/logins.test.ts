@@ -75,7 +75,7 @@ describe("a SASL login", () => {
       Buffer.concat(Array.from({ length: 200 }, (_, xid) => request(xid, ...sasl(EMPTY)))),
     );
     let answered = client.replies().length;
-    expect(answered).toBeLessThan(20);
+    expect(answered, "answers in two slices of 5 ms").toBeLessThanOrEqual(52);
 
     for (let turn = 0; turn < 50; turn++) {
       server.endTurn();

@@ -72,6 +72,7 @@ test("short multiReads with long answers are not all answered in one turn", () =
   const clients = Array.from({ length: 4 }, () => server.connect());
   const reads = request(1, ...op.multi(Array(9).fill(op.getChildren("/a")), OpCode.multiRead));
   const effects: Effects = [];
+  server.stopwatch = () => 5 * server.counters.reads;
   for (const { socket } of clients) server.service.data(socket, reads, effects);
   server.endTurn();
   expect(clients.map((client) => client.replies().length)).toEqual([1, 1, 0, 0]);

@@ -3,7 +3,6 @@ import type { StandaloneClient } from "../../../../harness/in-memory/standalone-
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
-import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { AddWatchMode, OpCode, Xid } from "../../../common/protocol/opcodes.ts";
 
 const PATH = `/${"x".repeat(500)}`;
@@ -65,90 +64,36 @@ test("a few events for a client that does not read do not keep the memory of man
   expect(watcher.replies()).toHaveLength(3);
 });
 
-describe("if a multi fires more watches than a turn has time for,", () => {
-  const NODES = Array.from({ length: 100 }, (_, i) => `/${i}`);
+describe("a multi that fires many watches", () => {
+  const NODES = Array.from({ length: 400 }, (_, i) => `${PATH}${i}`);
   const ALL_EVENTS = NODES.map(() => Xid.notification);
   const xidsOf = (client: StandaloneClient): number[] => client.replies().map(({ xid }) => xid);
 
-  /** Five clients watch each node, and firing a watch takes 1 ms. */
-  function afterMulti(watch: (path: string) => op.RawRequest = (path) => op.exists(path, true)) {
+  test.each([
+    ["standard", [op.setWatches(0, [], NODES, [])]],
+    ["persistent", NODES.map((path) => op.addWatch(path, AddWatchMode.persistent))],
+    ["recursive", [op.addWatch("/", AddWatchMode.persistentRecursive)]],
+  ])("sends all events of %s ones in its turn, however long that takes", (_, watches) => {
     const server = new StandaloneServer();
-    const writer = server.connect();
-    const watchers = Array.from({ length: 5 }, () => server.connect());
-    for (const watcher of watchers) {
-      for (const path of NODES) watcher.one(...watch(path));
-    }
+    const watcher = server.connect();
+    for (const watch of watches) watcher.one(...watch);
 
     server.stopwatch = () => server.counters.watchesFired;
-    expect(writer.one(...op.multi(NODES.map((path) => op.create(path)))).err).toBe(0);
-
-    const finish = (): void => {
-      for (let turn = 0; turn < NODES.length; turn++) server.endTurn();
-    };
-    return { server, writer, watchers, finish };
-  }
-
-  test("the rest is fired in later turns, and nobody is disconnected", () => {
-    const { server, watchers, finish } = afterMulti();
-    expect(server.counters.watchesFired).toBeLessThan(30);
-
-    finish();
-    for (const watcher of watchers) expect(xidsOf(watcher)).toEqual(ALL_EVENTS);
+    server.connect().one(...op.multi(NODES.map((path) => op.create(path))));
+    expect(xidsOf(watcher)).toEqual(ALL_EVENTS);
   });
 
-  test.each([
-    ["standard", (path: string) => op.exists(path, true)],
-    ["persistent", (path: string) => op.addWatch(path, AddWatchMode.persistent)],
-    ["recursive", () => op.addWatch("/", AddWatchMode.persistentRecursive)],
-  ])("the events of %s watches precede their client's next answer, and come once", (_, watch) => {
-    const { watchers, finish } = afterMulti(watch);
-    const [watcher] = watchers as [StandaloneClient];
+  test("disconnects nobody for the memory of events that all clients share", () => {
+    const server = new StandaloneServer({ clientMemoryBytes: 4 * 2 ** 20 });
+    const watchers = Array.from({ length: 100 }, () => server.connect());
+    for (const each of watchers) each.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
 
-    watcher.send(request(7, ...op.getData("/99")));
-    finish();
-    expect(xidsOf(watcher)).toEqual([...ALL_EVENTS, 7]);
-  });
+    // Each client gets 200 KB, so copies would take 20 MB.
+    server.connect().one(...op.multi(NODES.map((path) => op.create(path))));
+    server.service.memory.enforceLimit();
+    server.endTurn();
 
-  test("a watch that is set meanwhile fires only for a later change", () => {
-    const { writer, finish } = afterMulti();
-
-    writer.one(...op.getData("/99", true));
-    finish();
-    expect(xidsOf(writer)).toEqual([]);
-
-    writer.send(request(7, ...op.setData("/99", "x")));
-    expect(xidsOf(writer)).toEqual([Xid.notification, 7]);
-  });
-
-  test("a client with few watches does not wait for the watchers' requests", () => {
-    const { server, writer, watchers } = afterMulti();
-    writer.one(...op.getData("/0", true));
-
-    const effects: Effects = [];
-    for (const { socket } of [...watchers, writer]) {
-      server.service.data(socket, request(7, ...op.getData("/0")), effects);
-    }
-    server.perform(effects);
-
-    expect(watchers.at(-1)!.paused).toBe(true);
-    expect(writer.paused).toBe(false);
-  });
-
-  test("an event is judged by the ACL at the time of its change", () => {
-    const { writer, watchers, finish } = afterMulti();
-
-    writer.one(...op.setAcl("/99", [{ perms: 31, scheme: "ip", id: "10.0.0.1" }]));
-    finish();
-    expect(xidsOf(watchers[0]!)).toEqual(ALL_EVENTS);
-  });
-
-  test("further txns wait only if thousands of events are queued behind those of the first", () => {
-    const persistent = (path: string) => op.addWatch(path, AddWatchMode.persistent);
-    const { server, writer } = afterMulti(persistent);
-    expect(server.service.isBehindWithEvents).toBe(false);
-
-    writer.one(...op.multi(Array(5000).fill(op.setData("/0", ""))));
-    expect(server.service.isBehindWithEvents).toBe(true);
+    expect(watchers.filter(({ closed }) => closed).length).toBe(0);
   });
 });
 

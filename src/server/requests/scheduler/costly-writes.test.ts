@@ -95,20 +95,17 @@ test("a client at the limit of identities may repeat a login", () => {
   expect(errors).toEqual([ErrorCode.OK, ErrorCode.OK, ErrorCode.AUTHFAILED]);
 });
 
-test("new quotas are counted one at a time", () => {
+test("a write counts with its client's identities, which a learner would send with it", () => {
   const server = new StandaloneServer();
   const client = server.connect();
-  const other = server.connect();
-  client.one(...op.create("/zookeeper/quota/a"));
+  client.one(...op.auth("digest", `${"x".repeat(50_000)}:secret`));
 
   server.immediate = false;
-  const before = server.entries.length;
-  client.pipeline([op.create(STATS), op.remove(STATS), op.create(STATS)]);
-  other.ask(...op.multi([op.check("/"), op.create(STATS), op.check("/")]));
-  expect(server.entries.length).toBe(before + 1);
+  client.pipeline(Array(500).fill(op.setData("/", "")));
+  expect(server.counters.outstanding).toBeLessThan(100);
 });
 
-describe("a write that stores an ACL counts by the entries of that ACL", () => {
+describe("a write that stores an ACL", () => {
   const authEntries = (count: number) =>
     Array.from({ length: count }, (_, perms) => ({ perms, scheme: "auth", id: "" }));
   const digestEntries = (count: number) => [
@@ -116,42 +113,12 @@ describe("a write that stores an ACL counts by the entries of that ACL", () => {
     ...Array.from({ length: count }, (_, i) => ({ perms: 1, scheme: "digest", id: `${i}:x` })),
   ];
 
-  /** How many of 20 pipelined copies of the write are submitted before the first is committed. */
-  function submittedTogether(write: ReturnType<typeof op.setAcl>, identities: number): number {
-    const server = new StandaloneServer();
-    const client = server.connect();
-    client.one(...op.create("/a"));
-    for (let i = 0; i < identities; i++) client.one(...op.auth("digest", `user${i}:secret`));
-
-    server.immediate = false;
-    const before = server.entries.length;
-    client.pipeline(Array(20).fill(write));
-    return server.entries.length - before;
-  }
-
   const writes = {
     setACL: (acl: Acl[]) => op.setAcl("/a", acl),
     create: (acl: Acl[]) => op.create("/a/b", { acl, data: "some data", flags: SEQUENTIAL }),
     multi: (acl: Acl[]) =>
       op.multi([op.setData("/a", "x"), op.create("/a/b", { acl }), op.remove("/a/b")]),
   };
-
-  describe.each(Object.entries(writes))("%s", (_, writeOf) => {
-    test.each([
-      { what: "250 identities times 32 entries `auth`", identities: 250, acl: authEntries(32) },
-      { what: "16 identities times 500 entries `auth`", identities: 16, acl: authEntries(500) },
-      { what: "8,000 explicit entries", identities: 0, acl: digestEntries(8000) },
-    ])("$what are submitted alone", ({ identities, acl }) => {
-      expect(submittedTogether(writeOf(acl), identities)).toBe(1);
-    });
-
-    test.each([
-      { what: "the creator's", identities: 1, acl: authEntries(2) },
-      { what: "one of ten entries", identities: 0, acl: digestEntries(10) },
-    ])("a usual ACL does not wait: $what", ({ identities, acl }) => {
-      expect(submittedTogether(writeOf(acl), identities)).toBe(20);
-    });
-  });
 
   test.each(Object.entries(writes))("a %s that is cut off anywhere is answered", (_, writeOf) => {
     const client = new StandaloneServer().connect();

@@ -42,9 +42,9 @@ function arrive(clients: readonly StandaloneClient[], bytes: Buffer): void {
 }
 
 /** Ends a turn, and returns whether the server has asked for another one. */
-function endTurn(server: StandaloneServer, { hasAccepted = false } = {}): boolean {
+function endTurn(server: StandaloneServer): boolean {
   const effects: Effects = [];
-  server.service.flush(effects, { hasAccepted });
+  server.service.flush(effects);
   server.perform(effects);
   return effects.some((effect) => effect.type === "timer.set" && effect.delayMs === 0);
 }
@@ -72,7 +72,7 @@ describe.each([
     }
   });
 
-  test("is served in turn: everybody has an answer before anybody has all", () => {
+  test("is served in turn: all in the line have an answer before one has all", () => {
     const { server, clients } = crowd(100, readMs);
     arrive(clients, repeated(10 * count, read));
 
@@ -81,7 +81,9 @@ describe.each([
       endTurn(server);
       for (const [at, client] of clients.entries()) answers[at]! += client.replies().length;
     }
-    expect(Math.max(...answers)).toBeLessThan(5 * count);
+
+    // The first two have used up the slice in which the requests arrived.
+    expect(Math.max(...answers.slice(2))).toBeLessThan(5 * count);
   });
 
   test.each([
@@ -97,21 +99,12 @@ describe.each([
   });
 });
 
-test("one busy client gets a fifth of a slice, so that turns stay short", () => {
+test("one busy client is paused after one slice", () => {
   const { server, clients } = crowd(1, 0.002);
 
   arrive(clients, repeated(3000, op.getData("/a")));
-  expect(server.stopwatch()).toBeLessThan(1.1);
+  expect(server.stopwatch()).toBeLessThan(5.1);
   expect(clients[0]!.paused).toBe(true);
-});
-
-test("long answers end a slice, although they take their time only when they are sent", () => {
-  const { server, clients, bystander } = crowd(30, 0);
-  bystander.one(...op.setData("/a", Buffer.alloc(MIB - 1000)));
-
-  arrive(clients, repeated(1, op.getData("/a")));
-  endTurn(server);
-  expect(clients.flatMap(xidsOf)).toHaveLength(10);
 });
 
 test("the answers for thousands of clients are sent in several turns, oldest first", () => {
@@ -124,50 +117,6 @@ test("the answers for thousands of clients are sent in several turns, oldest fir
 
   expect(endTurn(server)).toBe(false);
   expect(clients.flatMap(xidsOf)).toHaveLength(1500 - 1024);
-});
-
-describe("while newcomers connect,", () => {
-  test.each([
-    ["quick ones", 0.25, 400],
-    ["at least 50 slow ones", 30, 50],
-  ])("the line waits for 100 ms of them: %s", (_, newcomerMs, count) => {
-    const { server, clients } = crowd(100, 2);
-    arrive(clients, repeated(1, COUNT_NODES));
-    const readsBefore = server.counters.reads;
-
-    let turns = 0;
-    server.stopwatch = () => server.counters.reads * 2 + turns * newcomerMs;
-    for (; turns < count; turns++) expect(endTurn(server, { hasAccepted: true })).toBe(true);
-    expect(server.counters.reads).toBe(readsBefore);
-
-    endTurn(server, { hasAccepted: true });
-    expect(server.counters.reads).toBeGreaterThan(readsBefore);
-  });
-
-  test("and never stop coming, the line gets half of the time", () => {
-    const { server, clients } = crowd(100, 2);
-    arrive(clients, repeated(100, COUNT_NODES));
-
-    let newcomersMs = 0;
-    server.stopwatch = () => server.counters.reads * 2 + newcomersMs;
-    for (; newcomersMs < 1000; newcomersMs += 0.25) endTurn(server, { hasAccepted: true });
-
-    expect(server.counters.reads * 2).toBeGreaterThan(0.8 * newcomersMs);
-    expect(server.counters.reads * 2).toBeLessThan(1.2 * newcomersMs);
-  });
-
-  test("small requests wait too once the slice is used up, and then come first", () => {
-    const { server, clients, bystander } = crowd(100, 2);
-    arrive(clients, repeated(1, COUNT_NODES));
-    endTurn(server, { hasAccepted: true });
-
-    arrive([bystander], repeated(1, op.getData("/a")));
-    endTurn(server, { hasAccepted: true });
-    expect(xidsOf(bystander)).toEqual([]);
-
-    endTurn(server);
-    expect(xidsOf(bystander)).toEqual([1]);
-  });
 });
 
 describe("a session", () => {
@@ -233,18 +182,6 @@ describe("a session", () => {
   });
 });
 
-test("syncs that are complete at once are answered over several turns, with their reads", () => {
-  const { server, clients } = crowd(100, 1);
-  server.immediate = false;
-  arrive(clients, Buffer.concat([request(1, ...op.sync("/")), request(2, ...op.getData("/a"))]));
-
-  server.commit();
-  expect(server.stopwatch()).toBeLessThan(25);
-
-  while (endTurn(server));
-  for (const client of clients) expect(xidsOf(client)).toEqual([1, 2]);
-});
-
 describe("reads behind a write", () => {
   test("are not answered together when it is applied, if they may be slow", () => {
     const { server, clients } = crowd(1, 2);
@@ -276,32 +213,54 @@ describe("reads behind a write", () => {
 describe("long writes", () => {
   const LONG_WRITE = op.setData("/a", Buffer.alloc(0.6 * MIB));
 
-  test("wait while a megabyte of them is under way, and a small write passes them", () => {
-    const { server, clients, bystander } = crowd(5, 0);
+  const FRAME = repeated(1, LONG_WRITE);
+
+  /** Each client sends its write in two pieces, unless the server stops it after the first. */
+  function upload(clients: readonly StandaloneClient[]): void {
+    for (const client of clients) {
+      arrive([client], FRAME.subarray(0, 100));
+      if (!client.paused) arrive([client], FRAME.subarray(100));
+    }
+  }
+
+  test.each([
+    [{}, 80],
+    [{ clientMemoryBytes: 16 * MIB }, 4],
+    [{ learnerMemoryBytes: 16 * MIB }, 4],
+  ])("are under way together as far as the memory allows: with %j, %i of 80", (config, count) => {
+    const { server, clients, bystander } = crowd(80, 0, config);
     server.immediate = false;
     const entriesBefore = server.entries.length;
 
-    arrive(clients, repeated(1, LONG_WRITE));
-    expect(server.entries.length - entriesBefore).toBe(2);
+    upload(clients);
+    expect(server.entries.length - entriesBefore).toBe(count);
 
-    bystander.ask(...op.setData("/a", "x"));
-    expect(server.entries.length - entriesBefore).toBe(3);
+    bystander.ask(...op.setData("/a", "a short write passes the others"));
+    expect(server.entries.length - entriesBefore).toBe(count + 1);
   });
 
   test("take their turns: a later one does not take the room for which another waits", () => {
-    const { server, clients, bystander } = crowd(4, 0);
+    const { server, clients, bystander } = crowd(4, 0, { clientMemoryBytes: 8 * MIB });
     server.immediate = false;
-    arrive(clients, repeated(1, LONG_WRITE));
+    upload(clients);
     endTurn(server);
 
     server.commit();
-    arrive([bystander], repeated(1, LONG_WRITE));
-    endTurn(server);
-    server.commit();
+    upload([bystander]);
     endTurn(server);
 
-    expect(clients.flatMap(xidsOf)).toEqual([1, 1, 1, 1]);
-    expect(xidsOf(bystander)).toEqual([]);
+    expect(clients.filter(({ paused }) => paused)).toHaveLength(0);
+    expect(bystander.paused).toBe(true);
+  });
+
+  test("do not stay in memory after they have waited in the line", () => {
+    const { server, clients, bystander } = crowd(1, 5);
+    arrive([bystander], repeated(1, COUNT_NODES));
+    upload(clients);
+    expect(clients[0]!.paused).toBe(true);
+
+    endTurn(server);
+    for (const { decoder } of server.service.connections()) expect(decoder.bytes.length).toBe(0);
   });
 
   test("are received only as far as an eighth of the clients' memory allows", () => {
@@ -367,41 +326,17 @@ test("long requests are answered even if nothing else causes a turn", () => {
   expect(second.replies().filter(({ xid }) => xid > 0)).toHaveLength(3);
 });
 
-test("a long setWatches continues over many turns, also after a write, and reports changes made in the meantime", () => {
-  for (const behindWrite of [false, true]) {
-    const server = new StandaloneServer();
-    const client = server.connect();
-    const other = server.connect();
-    const paths = Array.from({ length: 40_000 }, (_, i) => `/w${i}`);
-    other.one(...op.create("/w39999"));
-    const since = server.zxid;
+test("a long setWatches behind a write is not done in the time for txns", () => {
+  const { server, clients } = crowd(1, 0);
+  const paths = upTo(1000).map((number) => `/w${number}`);
+  server.immediate = false;
+  arrive(clients, request(1, ...op.setData("/a", "x")));
+  arrive(clients, request(2, ...op.setWatches(server.zxid, [], paths, [])));
 
-    server.immediate = !behindWrite;
-    const requests = [
-      request(2, ...op.setWatches(since, [], paths.slice(0, -1), ["/w39999"])),
-      request(3, ...op.ping),
-    ];
-    client.send(
-      Buffer.concat([...(behindWrite ? [request(1, ...op.setData("/", "x"))] : []), ...requests]),
-    );
-    server.immediate = true;
-    server.commit();
+  server.commit();
+  expect(server.service.watches.watchCount).toBe(0);
 
-    other.one(...op.create("/w39998"));
-    other.one(...op.create("/w39999/child"));
-    other.one(...op.create("/w0"));
-    expect(server.service.watches.watchCount).toBeLessThan(10_000);
-
-    let turns = 0;
-    const replies = client.replies();
-    for (; !replies.some(({ xid }) => xid === 2) && turns < 100; turns++) {
-      server.endTurn();
-      replies.push(...client.replies());
-    }
-
-    expect(turns).toBeGreaterThan(30);
-    expect(replies.map(({ xid }) => xid)).toEqual([...(behindWrite ? [1] : []), -1, -1, -1, 2, -2]);
-    expect(server.service.watches.watchCount).toBe(39_997);
-    expect(client.paused).toBe(false);
-  }
+  endTurn(server);
+  expect(server.service.watches.watchCount).toBe(1000);
+  expect(xidsOf(clients[0]!)).toEqual([1, 2]);
 });

@@ -3,11 +3,10 @@
  * one client nor a crowd can keep the rest of the server waiting. It can delay a connection but
  * never reorder its requests: `Requests` executes them, and keeps the order within a session.
  *
- * - The requests that arrive in a turn have a *slice* of it, which is measured by the clock. One
- *   connection gets a *share* of that slice.
- * - A connection that has requests left after its share, or exceeds one of the `RequestLimits`, is
- *   *paused*: its socket is not read, and it joins the *line*. At the end of each turn, the line is
- *   served for a second slice, longest waiting first.
+ * - The requests that arrive in a turn have a *slice* of it, which is measured by the clock.
+ * - A connection that has requests left then, or exceeds one of the `RequestLimits`, is *paused*:
+ *   its socket is not read, and it joins the *line*. At the end of each turn, the line is served
+ *   for a second slice, longest waiting first. Each connection gets an equal *share* of that slice.
  * - A single *small* request, such as a ping, does not join the line (small-requests.ts).
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
@@ -32,9 +31,6 @@ import { hasOneSmallRequest } from "./small-requests.ts";
 
 /** The time in ms for the clients whose requests arrive in a turn, and again for the line. */
 const SLICE_MS = threshold("time for clients", 5, 0.01);
-
-/** A slice has at least this many shares, so a single busy client keeps the turns short. */
-const MIN_SHARES = 5;
 
 /**
  * A getData or an exists is so quick that reading the clock for each would be noticeable. So it is
@@ -112,7 +108,7 @@ export class Scheduler {
     if (mustWait) {
       this.#awaitShare(connection);
     } else {
-      this.#serve(connection, nowMs + SLICE_MS.value / MIN_SHARES);
+      this.#serve(connection, nowMs + SLICE_MS.value);
     }
   }
 
@@ -196,7 +192,7 @@ export class Scheduler {
     this.#line = [];
 
     // A client gives up if it hears nothing for long, so a longer line means shorter shares.
-    const shareMs = SLICE_MS.value / Math.max(MIN_SHARES, line.length);
+    const shareMs = SLICE_MS.value / line.length;
     const maxOutstanding = counters.outstanding + MAX_RESUMED_REQUESTS.value;
 
     const blocked: ClientConnection[] = [];

@@ -21,7 +21,7 @@ function reconnectingClient() {
     lists: Partial<Record<"dataWatches" | "existWatches" | "childWatches", string[]>>,
   ): string[] => {
     const none = { dataWatches: null, existWatches: null, childWatches: null };
-    const pieces = setWatches(
+    setWatches(
       database.tree,
       watches,
       client,
@@ -31,7 +31,6 @@ function reconnectingClient() {
       },
     );
 
-    expect(pieces.next().done).toBe(true);
     return missed.splice(0);
   };
 
@@ -80,7 +79,7 @@ test("a changed list of children does not trigger data watches, and vice versa",
 test("persistent watches are registered without reporting earlier changes", () => {
   const { database, watches, relativeZxid } = reconnectingClient();
 
-  const pieces = setWatches(
+  setWatches(
     database.tree,
     watches,
     client,
@@ -95,7 +94,6 @@ test("persistent watches are registered without reporting earlier changes", () =
     () => expect.unreachable(),
   );
 
-  pieces.next();
   expect(watches.has(client, "/p", "persistent")).toBe(true);
   expect(watches.has(client, "/r", "persistentRecursive")).toBe(true);
 });
