@@ -62,3 +62,12 @@ test("a crowd has what its moment and its operation need", () => {
 
   expect(impossible).toEqual([]);
 });
+
+test.for<[string, (crowd: Crowd) => unknown]>([
+  ["long writes on a slow disk", (crowd) => crowd.syncMs && totalSize(crowd, "setData") > 2e7],
+  ["readers beside the events of a multi", ({ moment, readers }) => moment === "multi" && readers],
+  ["a watched writer in a failover", (it) => killsServer(it.moment) && it.background?.watchers],
+  ["an observer with little CPU", ({ hasObserver, cpuShare }) => hasObserver && cpuShare],
+])("crowds combine things: %s", ([, matches]) => {
+  expect(CROWDS.filter(matches).length).toBeGreaterThan(10);
+});

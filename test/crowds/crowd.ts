@@ -120,6 +120,7 @@ const MAX_TLS_CLIENTS = 1500;
 
 /** That process could not bring more clients back within a short session timeout. */
 const MAX_SHORT_SESSIONS = 4000;
+const MAX_SHORT_TLS_SESSIONS = 150;
 
 const MAX_REQUESTS_OF_CLIENT = 1000;
 const MAX_WATCHED_NODES = 1000;
@@ -132,8 +133,9 @@ const MAX_WATCHERS_OF_WRITER = 2000;
 /** The usual machine, one with a slow disk, and a throttled container. */
 const MACHINES: readonly Machine[] = [{}, {}, { syncMs: 400 }, { cpuShare: 0.25 }];
 
-/** A weak machine gets this part of the clients and of their requests, so that it can keep up. */
+/** A weak machine gets fewer clients, and this part of their requests, so that it can keep up. */
 const WEAK_MACHINE_SCALE = 0.2;
+const MAX_CLIENTS_OF_WEAK_MACHINE = 1000;
 
 /** With a slow disk, a client waits for only this many writes, one after another. */
 const MAX_SLOW_ROUNDS = 5;
@@ -156,7 +158,7 @@ export function drawCrowd(seed: number): Crowd {
   const random = Random.of(seed, "crowd");
   const machine = random.pick(MACHINES);
   const scale = scaleOf(machine);
-  const clients = drawSize(random, 10, MAX_CLIENTS * scale);
+  const clients = drawSize(random, 10, scale < 1 ? MAX_CLIENTS_OF_WEAK_MACHINE : MAX_CLIENTS);
   const moment = random.pick(Object.keys(MOMENTS) as Moment[]);
   const operation = drawOperation(random, clients, machine);
   const servers = killsServer(moment) || random.chance(0.5) ? 3 : 1;
@@ -169,7 +171,7 @@ export function drawCrowd(seed: number): Crowd {
   const hasWatches = wakesClients(moment) || random.chance(0.5);
   const maxWatches = MAX_WORK.watches * (wakesClients(moment) ? 1 : scale);
 
-  return {
+  const crowd: Crowd = {
     ...machine,
     servers,
     hasObserver: servers === 3 && random.chance(0.3),
@@ -178,21 +180,25 @@ export function drawCrowd(seed: number): Crowd {
     operation,
     watches: hasWatches ? drawWatches(random, maxWatches / clients) : undefined,
     ephemerals: hasEphemerals ? drawSize(random, 1, maxEphemerals) : 0,
-    background: random.chance(0.6) ? drawBackground(random) : undefined,
+    background: random.chance(0.6) ? drawBackground(random, scale) : undefined,
     readers: random.chance(0.4) ? drawSize(random, 100, MAX_READERS) : 0,
     tls: clients <= MAX_TLS_CLIENTS * scale && random.chance(0.3),
-    hasShortSessions: clients <= MAX_SHORT_SESSIONS && random.chance(0.7),
   };
+
+  const { readers = 0, background, tls } = crowd;
+  const allClients = clients + readers + (background?.clients ?? 0) + (background?.watchers ?? 0);
+  const mayBeShort = tls ? allClients <= MAX_SHORT_TLS_SESSIONS : clients <= MAX_SHORT_SESSIONS;
+  return { ...crowd, hasShortSessions: mayBeShort && random.chance(0.7) };
 }
 
 function scaleOf({ syncMs, cpuShare }: Machine): number {
   return syncMs === undefined && cpuShare === undefined ? 1 : WEAK_MACHINE_SCALE;
 }
 
-function drawBackground(random: Random): Background {
+function drawBackground(random: Random, scale: number): Background {
   if (random.chance(0.5)) return random.pick(BACKGROUNDS);
 
-  const watchers = drawSize(random, 100, MAX_WATCHERS_OF_WRITER);
+  const watchers = drawSize(random, 100, MAX_WATCHERS_OF_WRITER * scale);
   return { clients: 1, kind: "setData", outstanding: 1, watchers };
 }
 
