@@ -15,7 +15,7 @@ export type Stopwatch = () => number;
  * The time in ms that a turn has for preparing txns, and the same again for applying them.
  * Ordinary batches fit into it, and are not divided.
  */
-export const TXN_SLICE_MS = threshold("time for txns", 20, 0.01);
+export const TXN_SLICE_MS = threshold("time for txns", 100, 0.01);
 
 /** A period that begins when it is first asked for, and lasts until it is renewed. */
 export class TimeSlice {

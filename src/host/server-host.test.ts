@@ -172,7 +172,7 @@ describe("on the real host", () => {
 
   test.for([
     { acceptMs: 0, perTurn: [12] },
-    { acceptMs: 10, perTurn: [3, 3, 3, 3] },
+    { acceptMs: 50, perTurn: [3, 3, 3, 3] },
   ])(
     "a turn goes on accepting for its slice: $acceptMs ms for each",
     async ({ acceptMs, perTurn }) => {

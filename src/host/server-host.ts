@@ -60,7 +60,7 @@ export interface HostedServer extends RunningServer {
 }
 
 /** For this long, the end of a turn waits while clients are connecting (decision 23). */
-const ACCEPT_SLICE_MS = { value: 20 };
+const ACCEPT_SLICE_MS = { value: 100 };
 
 const INTERNAL_ERROR_EXIT_CODE = 2;
 
