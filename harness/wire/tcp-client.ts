@@ -5,6 +5,7 @@
 
 import { connect, type Socket } from "node:net";
 import { connect as connectSecurely, type SecureContext } from "node:tls";
+import { JuteError } from "../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type ConnectFields, RawClient, type Reply, request } from "./raw-client.ts";
 import type { RawRequest } from "./raw-requests.ts";
@@ -42,6 +43,9 @@ export class TcpClient extends RawClient {
 
   /** Whether the server has answered `openSession` with a refusal. */
   isRefused = false;
+
+  /** Whether it has answered with something else, as Apache ZooKeeper has done under overload. */
+  isGarbled = false;
 
   readonly socket: Socket;
 
@@ -96,8 +100,8 @@ export class TcpClient extends RawClient {
   async openSession(fields: ConnectFields = {}, timeoutMs?: number): Promise<boolean> {
     this.connect(fields);
     await this.untilOrGiveUp(() => {
-      const response = this.connectResponse();
-      if (response === null) return false;
+      const response = this.#readConnectResponse();
+      if (response === null) return this.isGarbled;
 
       // A timeout of 0 is a refusal. The password is copied, because a view would keep the whole
       // chunk in memory.
@@ -155,6 +159,16 @@ export class TcpClient extends RawClient {
   drop(): void {
     this.onLost = () => {};
     this.socket.destroy();
+  }
+
+  #readConnectResponse() {
+    try {
+      return this.connectResponse();
+    } catch (error) {
+      if (!(error instanceof JuteError)) throw error;
+      this.isGarbled = true;
+      return null;
+    }
   }
 
   #dispatch(): void {

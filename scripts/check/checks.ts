@@ -91,7 +91,7 @@ const STATIC: readonly Check[] = [
  * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets some
  * of these seeds, and some of the named cases.
  */
-const SHORT_CROWD_SEEDS = [4, 8, 9, 16, 21];
+const SHORT_CROWD_SEEDS = [1, 3, 6, 8, 12];
 const SHORT_CROWDS = [
   "watch-storm",
   "large-value-herd",

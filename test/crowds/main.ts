@@ -6,6 +6,7 @@
  */
 
 import { Option } from "@commander-js/extra-typings";
+import { straceLacks } from "../../harness/processes/disk/strace.ts";
 import { apacheClassPath } from "../../harness/processes/installed.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -13,7 +14,7 @@ import { type Case, MAX_WAIT_MS } from "./case.ts";
 import { caseOfSeed, findCase, NAMED_CASES } from "./cases.ts";
 import { range } from "./costs/cost.ts";
 import { runCase } from "./run-case.ts";
-import { judge, summarize, type Verdict } from "./verdict.ts";
+import { isNoWorse, judge, type Observation, summarize, type Verdict } from "./verdict.ts";
 
 const COMMAND = "npm run check -- crowds";
 
@@ -29,9 +30,10 @@ const command = commandLine(
 
   Besides ok and FAIL, there are two results that do not fail the check. KNOWN: the case did only
   the harm of a known fault, which --list describes. UNJUDGED: in two attempts, the machine was so
-  overloaded that it may have caused the harm.
+  overloaded that it may have caused the harm. A case with throttled servers is also UNJUDGED if
+  it does as bad a harm to the clients of Apache ZooKeeper.
 
-  Without names and without --runs, all named cases run. That takes 20 minutes.
+  Without names and without --runs, all named cases run. That takes 25 minutes.
 
   Exit code: 0 no case failed, 1 some case failed or none could be judged, 2 wrong usage.`,
 )
@@ -69,6 +71,9 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   if (peer === "zookeeper" && apacheClassPath === null) {
     throw new UsageError("Apache ZooKeeper is missing: export ZOOKEEPER_HOME=$(.ci/fetch-apache)");
   }
+  const lack = cases.some(({ syncMs }) => syncMs !== undefined) ? straceLacks() : null;
+  if (lack !== null) throw new UsageError(`A case with a slow disk needs strace, but ${lack}.`);
+
   print(MEANING_OF_WAITS[peer]);
 
   const namesByResult: Record<Verdict["result"], string[]> = {
@@ -80,9 +85,15 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   for (const [index, testCase] of cases.entries()) {
     print(`\n[${index + 1}/${cases.length}] ${testCase.name}: ${testCase.what}`);
 
-    let result = await attempt(testCase, { peer, logs });
-    if (result === "UNJUDGED") result = await attempt(testCase, { peer, logs });
-    namesByResult[result].push(testCase.name);
+    let outcome = await attempt(testCase, { peer, logs });
+    if (outcome.result === "UNJUDGED") outcome = await attempt(testCase, { peer, logs });
+
+    const isThrottled = testCase.cpuShare !== undefined && peer === "zoetrope";
+    const isExcused =
+      isThrottled &&
+      outcome.result === "FAIL" &&
+      (await overloadsApacheToo(testCase, outcome.observation));
+    namesByResult[isExcused ? "UNJUDGED" : outcome.result].push(testCase.name);
   }
 
   const { ok, KNOWN: known, UNJUDGED: unjudged, FAIL: failed } = namesByResult;
@@ -98,7 +109,7 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
 async function attempt(
   testCase: Case,
   { peer, logs }: { readonly peer: string; readonly logs: boolean | undefined },
-): Promise<Verdict["result"]> {
+): Promise<{ readonly result: Verdict["result"]; readonly observation: Observation }> {
   const isApache = peer === "zookeeper";
   const outcome = await runCase(testCase, isApache ? "apache" : "zoetrope");
   if (logs) print(outcome.logs);
@@ -120,7 +131,15 @@ async function attempt(
   }
   for (const note of notes) print(`      ${note}`);
 
-  return result;
+  return { result, observation: outcome.observation };
+}
+
+async function overloadsApacheToo(testCase: Case, ours: Observation): Promise<boolean> {
+  if (apacheClassPath === null) return false;
+
+  print("The servers were throttled, so the same case runs on Apache ZooKeeper:");
+  const { observation } = await attempt(testCase, { peer: "zookeeper", logs: false });
+  return isNoWorse(testCase, ours, observation);
 }
 
 function caseNamed(name: string): Case {

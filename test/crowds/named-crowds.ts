@@ -85,6 +85,10 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
 
     // As in docs/guide/clickhouse.md.
     settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
+    knownFault: {
+      what: "If one txn takes the servers seconds, they send the owners of ephemeral nodes away.",
+      causes: ["bystanders lost connections"],
+    },
   },
   "large-writes": LARGE_WRITES,
   "large-writes-tls": { ...LARGE_WRITES, tls: true },

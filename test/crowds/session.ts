@@ -173,6 +173,7 @@ export class Session {
       if (isGranted && !client.closed && !this.#hasEnded) return this.#use(client);
 
       client.drop();
+      if (client.isGarbled) losses.disconnections++;
       if (client.isRefused) {
         losses.lostSessions++;
         this.#hasEnded = true;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { type Case, noLosses } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
-import { judge, type Observation } from "./verdict.ts";
+import { isNoWorse, judge, type Observation } from "./verdict.ts";
 import { noWaits } from "./waits.ts";
 
 const CONTAINER = { kind: "container", bytes: 512 * MIB } as const;
@@ -77,4 +77,18 @@ test("the growth of all servers is added up", () => {
   expect(verdictOf({ memory: peaks(700, 700) }, { memoryLimit }).harm).toEqual([
     "The servers grew by 1200 MB. The limit is 1024 MB.",
   ]);
+});
+
+const DISCONNECTED = { load: { ...LOAD, disconnections: 1 } };
+const EXPIRED = { load: { ...LOAD, lostSessions: 1 } };
+
+test.for<[string, Partial<Observation>, Partial<Observation>, boolean]>([
+  ["both lose connections", DISCONNECTED, DISCONNECTED, true],
+  ["Apache loses sessions", DISCONNECTED, EXPIRED, true],
+  ["Apache loses nothing", DISCONNECTED, {}, false],
+  ["only we lose sessions", EXPIRED, DISCONNECTED, false],
+  ["both servers end", { endedServers: [1] }, { ...EXPIRED, endedServers: [1] }, false],
+])("whether Apache excuses a throttled case: %s", ([, ours, apaches, isExcused]) => {
+  const rules = { memoryLimit: CONTAINER };
+  expect(isNoWorse(rules, { ...HARMLESS, ...ours }, { ...HARMLESS, ...apaches })).toBe(isExcused);
 });

@@ -81,6 +81,25 @@ export function judge(rules: Rules, observation: Observation): Verdict {
   return { result: isInDoubt ? "UNJUDGED" : "FAIL", harm };
 }
 
+/** How bad each harm is that a lack of CPU time can cause. */
+const SEVERITY: Partial<Record<HarmKind, number>> = {
+  "long wait": 1,
+  "bystanders lost connections": 2,
+  "crowd lost connections": 2,
+  election: 3,
+  "bystanders lost sessions": 4,
+  "crowd lost sessions": 4,
+};
+
+/**
+ * A throttled server on a slow machine may be too weak for its crowd, whatever it does. That is
+ * assumed if the same case has done as bad a harm to the clients of Apache ZooKeeper.
+ */
+export function isNoWorse(rules: Rules, ours: Observation, apaches: Observation): boolean {
+  const worst = Math.max(0, ...findHarm(rules, apaches).map(({ kind }) => SEVERITY[kind] ?? 0));
+  return findHarm(rules, ours).every(({ kind }) => (SEVERITY[kind] ?? Infinity) <= worst);
+}
+
 function findHarm({ memoryLimit, kills }: Rules, observation: Observation): Harm[] {
   const { load, elections, overdue, endedServers } = observation;
   const harm: Harm[] = [];
