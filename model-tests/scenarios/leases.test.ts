@@ -212,3 +212,22 @@ test.for([
   }
   expect(wrong).toContain(twoHolders);
 });
+
+test("a standalone server does not count the time in which it stood still against sessions", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 1, config: "tickTime=2000" });
+  ensemble.start();
+  const server = ensemble.server(1);
+  const zk = ensemble.client({ name: "holder", sessionTimeoutMs: 10_000 });
+  await ensemble.get(zk.create("/lock", "", { mode: "ephemeral" }));
+
+  // The client gives up its connection meanwhile, and needs some time to come back.
+  ensemble.network.cut("holder", server.name);
+  server.pause();
+  await ensemble.run(12_000);
+  server.resume();
+  await ensemble.run(3000);
+  expect(server.server?.database.sessions.size).toBe(1);
+
+  await ensemble.run(12_000);
+  expect(server.server?.database.sessions.size).toBe(0);
+});

@@ -455,7 +455,7 @@ export class Primary implements Upstream {
     const nowMs = this.#options.environment.monotonicMs();
     this.#removeContainers();
 
-    if (this.mode === "leader" && !this.#beginExpiryCheck(nowMs)) return;
+    if (!this.#beginExpiryCheck(nowMs)) return;
 
     const expired = this.tracker.expire(nowMs);
     for (const id of expired) {
