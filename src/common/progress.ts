@@ -15,7 +15,7 @@ export const ITEMS_PER_REPORT = 64;
 const listeners = new Set<() => void>();
 let itemsUntilReport = ITEMS_PER_REPORT;
 
-/** To be called for each item of a loop that may be long: an op of a multi, or a node. */
+/** To be called for each item of a loop that may be long: an op, a node or a watcher. */
 export function reportProgress(): void {
   itemsUntilReport--;
   if (itemsUntilReport > 0) return;
