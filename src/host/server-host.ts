@@ -40,6 +40,7 @@ import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
 import { LateHeartbeats } from "./net/late-heartbeats.ts";
 import { Sockets } from "./net/sockets.ts";
+import { ACCEPT_SLICE_MS } from "./net/transport.ts";
 import { transportsFor } from "./transports.ts";
 
 /** A server that runs in this process. */
@@ -58,9 +59,6 @@ export interface HostedServer extends RunningServer {
   /** What the server is doing at this moment. */
   state(): LogMessage;
 }
-
-/** For this long, the end of a turn waits while clients are connecting (decision 23). */
-const ACCEPT_SLICE_MS = { value: 100 };
 
 const INTERNAL_ERROR_EXIT_CODE = 2;
 

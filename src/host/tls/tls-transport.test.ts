@@ -4,11 +4,12 @@ import { type AddressInfo, connect } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectSecurely } from "node:tls";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Authority, openssl } from "../../../harness/processes/certificates.ts";
 import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { DEFAULTS } from "../../server/config/keys/config-keys.ts";
+import { environment } from "../environment.ts";
 import { LiveContext } from "./live-context.ts";
 import { TlsTransport } from "./tls-transport.ts";
 
@@ -169,9 +170,17 @@ test.skipIf(!openssl)(
   },
 );
 
-test.skipIf(!openssl)("of the clients in the kernel's queue, the newest comes first", async () => {
+/** The order in which 50 clients that wait in the kernel's queue are answered. */
+async function orderOfHandshakes({ acceptMs }: { readonly acceptMs: number }): Promise<number[]> {
+  let nowMs = 0;
+  const clock = vi.spyOn(environment, "monotonicMs").mockImplementation(() => nowMs);
+  onTestFinished(() => clock.mockRestore());
+
   const server = await listeningServer({ memoryBytes: 2 ** 25 });
   const { port } = server.address() as AddressInfo;
+  server.on("connection", () => {
+    nowMs += acceptMs;
+  });
 
   // The server answers this record with an alert. All these clients connect before it accepts one.
   const invalidHello = Buffer.from("160301000401000000", "hex");
@@ -183,6 +192,13 @@ test.skipIf(!openssl)("of the clients in the kernel's queue, the newest comes fi
     answered.push(index);
   });
   await Promise.all(clients);
+  return answered;
+}
 
-  expect(answered.indexOf(49)).toBeLessThan(5);
+test.skipIf(!openssl)("of the clients in the kernel's queue, the newest comes first", async () => {
+  expect((await orderOfHandshakes({ acceptMs: 0 })).indexOf(49)).toBeLessThan(5);
+});
+
+test.skipIf(!openssl)("a flood of connections does not stop all handshakes", async () => {
+  expect((await orderOfHandshakes({ acceptMs: 10 }))[0]).toBeLessThan(20);
 });

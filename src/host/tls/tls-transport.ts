@@ -8,10 +8,13 @@ import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Logger } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import { TimeSlice } from "../../common/time-slice.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
+import { environment } from "../environment.ts";
 import { lookUpServer } from "../net/name-cache.ts";
 import { type OnData, sharedBufferServer } from "../net/shared-receive-buffer.ts";
 import {
+  ACCEPT_SLICE_MS,
   closeOnError,
   HANDSHAKE_BEGUN,
   type OnAccepted,
@@ -246,7 +249,8 @@ interface NewSocket extends Socket {
  * Begins one handshake in each iteration of the event loop, for the socket that was added last.
  *
  * The kernel hands out its oldest connection first, and Node takes one in each iteration. So the
- * newest is known only when the kernel's queue is empty, and no handshake begins before that.
+ * newest is known only when the kernel's queue is empty. A handshake waits for that, but only for
+ * one slice, because a flood may never let the queue become empty.
  */
 class WaitingHellos {
   readonly #sockets: NewSocket[] = [];
@@ -254,6 +258,7 @@ class WaitingHellos {
 
   /** Whether a connection was accepted since the last look, so that newer ones may follow. */
   #isAccepting = false;
+  readonly #acceptSlice = new TimeSlice(environment.monotonicMs, ACCEPT_SLICE_MS);
 
   constructor(begin: (socket: NewSocket) => void) {
     this.#begin = begin;
@@ -275,9 +280,11 @@ class WaitingHellos {
     while (sockets[0]?.destroyed) sockets.shift();
     while (sockets.at(-1)?.destroyed) sockets.pop();
 
-    const newest = this.#isAccepting ? undefined : sockets.pop();
+    const mustWait = this.#isAccepting && sockets.length > 0 && !this.#acceptSlice.isOver();
     this.#isAccepting = false;
+    if (!mustWait) this.#acceptSlice.renew();
 
+    const newest = mustWait ? undefined : sockets.pop();
     if (sockets.length > 0) setImmediate(this.#beginNext);
     if (newest !== undefined) this.#begin(newest);
   };
