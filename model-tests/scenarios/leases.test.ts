@@ -218,7 +218,7 @@ test("a standalone server does not count the time in which it stood still agains
   ensemble.start();
   const server = ensemble.server(1);
   const zk = ensemble.client({ name: "holder", sessionTimeoutMs: 10_000 });
-  await ensemble.get(zk.create("/lock", "", { mode: "ephemeral" }));
+  await ensemble.get(zk.create("/lock", "", { ephemeral: true }));
 
   // The client gives up its connection meanwhile, and needs some time to come back.
   ensemble.network.cut("holder", server.name);

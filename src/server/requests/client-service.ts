@@ -470,6 +470,8 @@ export class ClientService {
   }
 
   #committed(txn: Txn, result: ApplyResult): void {
+    this.#requests.scheduler.limits.releaseOrphans();
+
     if (isSessionMove(txn)) {
       // The session's orphans need not be remembered any more. A later connection is served only
       // after its own move, which follows every write that this server has passed on.
@@ -696,6 +698,7 @@ export class ClientService {
     const { orphans } = this.#requests;
     if (!newEpoch) this.#localSessions?.lostWritesOf(orphans.keys());
     orphans.clear();
+    this.#requests.scheduler.limits.releaseOrphans();
 
     this.#openings.open(upstream, newEpoch);
   }

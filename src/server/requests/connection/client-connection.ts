@@ -289,8 +289,10 @@ export class ClientConnection {
     this.#forgetSentRanges();
   }
 
-  /** Discards output that was not passed to the socket. */
+  /** Discards all output, because the socket is destroyed. */
   discard(): void {
+    this.#socketBytes = 0;
+    this.#drainingBytes = 0;
     this.#sharedRanges = null;
     if (this.#writer === null) return;
 

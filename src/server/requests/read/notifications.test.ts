@@ -83,6 +83,15 @@ describe("a multi that fires many watches", () => {
     expect(xidsOf(watcher)).toEqual(ALL_EVENTS);
   });
 
+  test("takes no memory for clients that were dropped, although their sockets still exist", () => {
+    const server = new StandaloneServer();
+    server.connect().one(...op.addWatch("/", AddWatchMode.persistentRecursive));
+    server.connect().one(...op.multi(NODES.map((path) => op.create(path))));
+
+    server.service.close([]);
+    expect(server.service.memory.usage().totalBytes).toBeLessThan(1000);
+  });
+
   test("disconnects nobody for the memory of events that all clients share", () => {
     const server = new StandaloneServer({ clientMemoryBytes: 4 * 2 ** 20 });
     const watchers = Array.from({ length: 100 }, () => server.connect());

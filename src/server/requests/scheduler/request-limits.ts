@@ -51,6 +51,9 @@ export class RequestLimits {
   /** Total size in bytes of the writes in all connections' queues. */
   #writeBytes = 0;
 
+  /** The same for the connections that have ended since the last txn was applied. */
+  #orphanBytes = 0;
+
   /** The memory that is reserved for each upload, and for all of them. */
   readonly #uploads = new Map<ClientConnection, number>();
   #uploadBytes = 0;
@@ -92,7 +95,8 @@ export class RequestLimits {
   }
 
   get #isBudgetUsedUp(): boolean {
-    return this.#uploadBytes + this.#writeBytes >= writeBudgetOf(this.#settings);
+    const usedBytes = this.#uploadBytes + this.#writeBytes + this.#orphanBytes;
+    return usedBytes >= writeBudgetOf(this.#settings);
   }
 
   /** Whether a paused connection may be read again. */
@@ -125,6 +129,20 @@ export class RequestLimits {
 
   dequeued(request: PendingRequest): void {
     if (kindOf(request.op) === RequestKind.write) this.#writeBytes -= request.chargeBytes;
+  }
+
+  /** The request's connection has ended. A write still counts, because the leader has it. */
+  orphaned(request: PendingRequest): void {
+    this.dequeued(request);
+    if (kindOf(request.op) === RequestKind.write) this.#orphanBytes += request.chargeBytes;
+  }
+
+  /**
+   * A txn was applied, or a role has begun. Orphans do not wait for their own txns, because
+   * one that was dropped on its way would then keep its part of the budget for ever.
+   */
+  releaseOrphans(): void {
+    this.#orphanBytes = 0;
   }
 
   // ---- uploads

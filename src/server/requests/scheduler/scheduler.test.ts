@@ -253,6 +253,21 @@ describe("long writes", () => {
     expect(bystander.paused).toBe(true);
   });
 
+  test("count until the disk goes on, even if their clients have given up", () => {
+    const { server, clients, bystander } = crowd(2, 0, { clientMemoryBytes: 8 * MIB });
+    server.immediate = false;
+    upload(clients);
+    for (const client of clients) client.hangUp();
+
+    upload([bystander]);
+    endTurn(server);
+    expect(bystander.paused).toBe(true);
+
+    server.commit();
+    endTurn(server);
+    expect(bystander.paused).toBe(false);
+  });
+
   test("do not stay in memory after they have waited in the line", () => {
     const { server, clients, bystander } = crowd(1, 5);
     arrive([bystander], repeated(1, COUNT_NODES));

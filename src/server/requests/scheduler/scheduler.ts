@@ -159,7 +159,7 @@ export class Scheduler {
   /** The connection has ended. To be called before its queue is discarded. */
   forget(connection: ClientConnection): void {
     for (let request = connection.queue.head; request !== null; request = request.next) {
-      this.limits.dequeued(request);
+      this.limits.orphaned(request);
     }
 
     this.limits.release(connection);
