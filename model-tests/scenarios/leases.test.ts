@@ -216,6 +216,8 @@ test.for([
 test("a standalone server does not count the time in which it stood still against sessions", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 1, config: "tickTime=2000" });
   ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
+
   const server = ensemble.server(1);
   const zk = ensemble.client({ name: "holder", sessionTimeoutMs: 10_000 });
   await ensemble.get(zk.create("/lock", "", { ephemeral: true }));
