@@ -267,9 +267,15 @@ export class LogWriter {
     return this.#durable;
   }
 
-  /** About how many bytes of the txns up to `zxid` wait for the disk. Only full groups count. */
+  /** About how many bytes of the txns up to `zxid` wait behind the group under way. */
   unwrittenUpTo(zxid: Zxid): number {
-    return this.#full.reduce((sum, { lastZxid, used }) => (lastZxid <= zxid ? sum + used : sum), 0);
+    let bytes = 0;
+    for (const { firstZxid, txns, used } of [...this.#full, this.#gathering]) {
+      // The txns of a group are taken to be equally long.
+      const count = Math.min(txns, zxid - firstZxid + 1);
+      if (count > 0) bytes += Math.round((used * count) / txns);
+    }
+    return bytes;
   }
 
   get active(): ActiveLog | null {
