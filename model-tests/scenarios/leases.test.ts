@@ -219,7 +219,7 @@ test("a standalone server does not count the time in which it stood still agains
   await ensemble.until(() => ensemble.serving().length === 1, 10_000);
 
   const server = ensemble.server(1);
-  const zk = ensemble.client({ name: "holder", sessionTimeoutMs: 10_000 });
+  const zk = ensemble.client({ name: "holder", timeoutMs: 10_000 });
   await ensemble.get(zk.create("/lock", "", { ephemeral: true }));
 
   // The client gives up its connection meanwhile, and needs some time to come back.

@@ -197,7 +197,8 @@ describe("on the real host", () => {
       };
 
       // This process is blocked meanwhile, so all connections wait in the kernel's queue.
-      const script = `for (let i = 0; i < 12; i++) net.connect(${port}, "127.0.0.1", function () { this.unref(); })`;
+      const script = `for (let i = 0; i < 12; i++)
+        net.connect(${port}, "127.0.0.1", function () { this.unref(); })`;
       execFileSync(process.execPath, ["-e", script]);
       await host.until("all", () => host.inputsOf("SOCKET_ACCEPTED").length === 12 && inTurn === 0);
 
