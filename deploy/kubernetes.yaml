@@ -17,6 +17,19 @@ spec:
     matchLabels: { app: zoetrope }
 
 ---
+# Source: zoetrope/templates/diagnostic-mode.yaml
+# A container reads this at its start. It is not part of the StatefulSet, so that a change does not
+# restart the healthy pods.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: zoetrope-diagnostic-mode
+  labels: { app: zoetrope }
+data:
+  # The numbers of the pods that run without a server, separated by blanks.
+  pods: ""
+
+---
 # Source: zoetrope/templates/services.yaml
 apiVersion: v1
 kind: Service
@@ -54,7 +67,7 @@ metadata:
 spec:
   serviceName: zoetrope-servers
   replicas: 3
-  # The first pod cannot become ready alone. An update still replaces one pod at a time.
+  # The first pod cannot serve alone. An update still replaces one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: zoetrope }
@@ -64,11 +77,12 @@ spec:
         app: zoetrope
         app.kubernetes.io/instance: zoetrope
         app.kubernetes.io/name: zoetrope
+      annotations:
+        zoetrope/voters: "3"
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A pod that is deleted runs on for as long as the quorum needs it.
-      terminationGracePeriodSeconds: 2.592e+06
+      terminationGracePeriodSeconds: 30
       securityContext:
         fsGroup: 1000
         runAsGroup: 1000
@@ -107,17 +121,21 @@ spec:
             # The log must be on the persistent volume too; the image would put it into /datalog.
             - name: ZOO_DATA_LOG_DIR
               value: /data
-            # The number of voters. Further pods are observers.
-            - name: ZOETROPE_SERVERS
-              value: "3"
+            - name: DIAGNOSTIC_PODS
+              valueFrom:
+                configMapKeyRef: { name: zoetrope-diagnostic-mode, key: pods }
+            - name: ZOO_SERVERS
+              value: >-
+                server.1=zoetrope-0.zoetrope-servers:2888:3888
+                server.2=zoetrope-1.zoetrope-servers:2888:3888
+                server.3=zoetrope-2.zoetrope-servers:2888:3888
             - name: ZOO_CFG_EXTRA
               value: >-
                 quorumListenOnAllIPs=true
                 autopurge.purgeInterval=1
                 4lw.commands.whitelist=srvr,mntr,ruok
-                zoetrope.sessionSecretFile=/secret/session-secret
                 clientPort=2181
-                reconfigEnabled=true
+                zoetrope.sessionSecretFile=/secret/session-secret
                 metricsProvider.className=org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider
           ports:
             - { name: client, containerPort: 2181 }
@@ -130,11 +148,10 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 15
           livenessProbe:
-            httpGet: { path: /livez, port: admin }
+            exec: { command: [/usr/local/lib/zoetrope-image/pod.sh, live] }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            terminationGracePeriodSeconds: 30
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secret, mountPath: /secret, readOnly: true }

@@ -349,7 +349,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "kubernetes",
-    shows: "on a real kubelet, helm and kubectl lose no write, no session and no quorum",
+    shows: "on a real kubelet, helm and kubectl lose no write and no session",
     seconds: 1200,
     program: "test/kubernetes",
     runsAlone: true,

@@ -95,10 +95,6 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "configure a server from a container's environment variables",
     async () => (await import("./container/command.ts")).containerCommand,
   ],
-  pod: [
-    "start and stop a server in a pod of the Helm chart",
-    async () => (await import("./pod/command.ts")).podCommand,
-  ],
   version: ["print the version", async () => versionCommand],
   help: ["show this text, or the options of a command", async () => helpCommand],
 };

@@ -114,14 +114,13 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
     await succeeds(tryToApply(manifest));
   });
 
-  test("an upgrade keeps the secret of the sessions, and cannot go to one server", async () => {
-    const secret = () => succeeds(kubectl("get secret a-zoetrope-sessions -o jsonpath={.data}"));
+  test("the notes warn only if the sessions have no secret", async () => {
+    expect(await succeeds(install("e", {}))).toContain("WARNING");
+    expect(await succeeds(install("e", { sessions: { secret: "a" } }))).not.toContain("WARNING");
+  });
+
+  test("an upgrade cannot go to one server", async () => {
     expect(await succeeds(install("a", {}))).toContain("a-zoetrope.default.svc:2181");
-    const before = await secret();
-
-    await succeeds(install("a", { settings: { maxClientCnxns: 200 } }));
-    expect(await secret()).toBe(before);
-
     await succeeds(install("a", { servers: 5 }));
     expect((await install("a", { servers: 1 })).all).toContain("Keep servers=3");
 
@@ -130,12 +129,21 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
     expect((await tryToApply(single)).all).toContain("updates to statefulset spec");
   });
 
-  test("an ensemble does not shrink while its first two pods are down", async () => {
-    await succeeds(install("d", { servers: 5 }));
-    const status = JSON.stringify({ status: { replicas: 5, readyReplicas: 3 } });
-    await succeeds(kubectl(`patch statefulset d-zoetrope --subresource=status -p ${status}`));
+  test("an upgrade goes between 3 and 7 servers only by way of 5", async () => {
+    await succeeds(install("d", { servers: 3 }));
+    expect((await install("d", { servers: 7 })).all).toContain("from 3 to 7 servers");
 
-    expect((await install("d", { servers: 3 })).all).toContain("Repair them first");
+    await succeeds(install("d", { servers: 5 }));
+    await succeeds(install("d", { servers: 7 }));
+    expect((await install("d", { servers: 3 })).all).toContain("from 7 to 3 servers");
+  });
+
+  test("the second step waits until the first has reached all pods", async () => {
+    await succeeds(install("f", { servers: 5 }));
+    await succeeds(kubectl("create serviceaccount default"));
+    await kubectl("run f-zoetrope-0 --image=zoetrope --annotations=zoetrope/voters=3");
+
+    expect((await install("f", { servers: 7 })).all).toContain("from 3 to 7 servers");
   });
 
   /** No controller runs here, so this makes a claim from the StatefulSet's template. */
@@ -147,7 +155,7 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
       apiVersion: "v1",
       kind: "PersistentVolumeClaim",
       metadata: { ...metadata, name },
-      spec,
+      spec: { ...spec, volumeName: name },
     };
     await succeeds(kubectl("create -f -", JSON.stringify(claim)));
   }
@@ -157,8 +165,10 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
     expect((await install("b", { servers: 1 })).all).toContain("Keep servers=3");
   });
 
-  test("a new ensemble does not begin beside the added servers of an earlier one", async () => {
-    await leaveClaim("data-c-zoetrope-3");
-    expect((await install("c", {})).all).toContain("second one: data-c-zoetrope-3. Delete them");
+  test("servers with new volumes must not be a quorum beside the old volumes", async () => {
+    for (const pod of [0, 1, 2]) await leaveClaim(`data-c-zoetrope-${pod}`);
+
+    expect((await install("c", { servers: 7 })).all).toContain("4 of 7 servers would get new ones");
+    await succeeds(install("c", { servers: 5 }));
   });
 });

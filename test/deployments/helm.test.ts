@@ -79,11 +79,32 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
       ],
     });
 
-    expect(spec.template.spec.containers[0].env).toContainEqual({
-      name: "ZOETROPE_SERVERS",
-      value: "5",
+    expect(manifest).toContain("server.5=zoetrope-4.zoetrope-servers:2888:3888\n");
+  });
+
+  test("the same values give the same manifest", async () => {
+    expect(await render({})).toBe(await render({}));
+  });
+
+  test("large integers stay integers", async () => {
+    const large = 20_000_000;
+    const manifest = await render({
+      terminationGracePeriodSeconds: large,
+      image: { tag: large },
+      settings: { snapCount: large },
+      resources: { limits: { memory: large } },
+      podSecurityContext: { runAsUser: large },
+      tolerations: [{ tolerationSeconds: large }],
+      extraVolumes: [{ name: "scratch", emptyDir: { sizeLimit: large } }],
     });
-    expect(manifest).toContain("snapCount=10000000\n");
+    expect(manifest.match(/20000000\b/g)).toHaveLength(7);
+  });
+
+  test("diagnostic mode leaves the StatefulSet alone, so that no healthy pod restarts", async () => {
+    const statefulSetOf = async (values: object) =>
+      objectsIn(await render(values)).find(({ kind }) => kind === "StatefulSet");
+
+    expect(await statefulSetOf({ diagnosticMode: { pods: [1] } })).toEqual(await statefulSetOf({}));
   });
 
   test("values that are usual in other charts have their usual effect", async () => {
@@ -125,7 +146,7 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     const { spec } = objectsIn(manifest).find(({ kind }) => kind === "StatefulSet");
     const { containers, volumes } = spec.template.spec;
     expect(spec.replicas).toBe(5);
-    expect(containers[0].env).toContainEqual({ name: "ZOETROPE_SERVERS", value: "3" });
+    expect(manifest.match(/server\.\d(?==.*:observer)/g)).toEqual(["server.4", "server.5"]);
     expect(containers[0].env).toContainEqual(variable);
     expect(containers[0].volumeMounts).toContainEqual(mount);
     expect(volumes).toContainEqual(volume);
@@ -174,7 +195,11 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     [{ settings: { clientPortAddress: "127.0.0.1" } }, "Remove clientPortAddress"],
     [{ settings: { "metricsProvider.httpsPort": 7001 } }, "Remove metricsProvider.httpsPort"],
     [{ servers: 1, observers: 1 }, "cannot have observers"],
-    [{ settings: { "DigestAuthenticationProvider.enabled": false } }, "set superUser.secret"],
+    [
+      { superUser: { secret: "a" }, settings: { "DigestAuthenticationProvider.enabled": false } },
+      "conflict with superUser.secret",
+    ],
+    [{ diagnosticMode: { pods: [3] } }, "the last pod is 2"],
     [{ extraEnv: [{ name: "ZOO_SERVERS", value: "" }] }, "Remove ZOO_SERVERS from extraEnv"],
     [{ extraVolumes: [{ name: "data", emptyDir: {} }] }, "another name"],
     [{ extraVolumeMounts: [{ name: "a", mountPath: "/data/version-2" }] }, "another path"],

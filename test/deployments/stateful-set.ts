@@ -40,6 +40,14 @@ export function statefulSet(file: string, directory: string): Service[] {
       );
     });
 
+  const variable = ({ name, value, valueFrom }: Yaml) => {
+    const source = valueFrom?.configMapKeyRef;
+    if (source === undefined) return [name, value];
+
+    const configMap = documents.find((document) => document.metadata.name === source.name);
+    return [name, configMap.data[source.key]];
+  };
+
   // The directory on the host that backs a volume of a pod.
   const sourceOf = (name: string, pod: string): string => {
     const secret = volumes.find((volume: Yaml) => volume.name === name)?.secret;
@@ -62,7 +70,7 @@ export function statefulSet(file: string, directory: string): Service[] {
     networks: { default: { aliases: [`${pod}.${spec.serviceName}`] } },
     // The engine's DNS does not answer for a pod that is being replaced; a cluster's does at once.
     dns_opt: ["timeout:1", "attempts:1"],
-    environment: Object.fromEntries(container.env.map(({ name, value }: Yaml) => [name, value])),
+    environment: Object.fromEntries(container.env.map(variable)),
     user: `${security.runAsUser}:${security.runAsGroup ?? 0}`,
     group_add: [String(security.fsGroup)],
     read_only: security.readOnlyRootFilesystem,

@@ -1,4 +1,6 @@
 /** Runs the scenarios that its arguments name. node.sh starts it when the node is ready. */
+
+import { randomUUID } from "node:crypto";
 import { createVolumes, kubectl, serveNames } from "./cluster.ts";
 import { Release } from "./release.ts";
 import { SCENARIOS } from "./scenarios.ts";
@@ -25,6 +27,7 @@ async function passes(name: string): Promise<boolean> {
 
 serveNames();
 await createVolumes(VOLUMES);
+await kubectl(`create secret generic sessions --from-literal=session-secret=${randomUUID()}`);
 
 for (const name of process.argv.slice(2)) {
   if (!(await passes(name))) process.exitCode = 1;

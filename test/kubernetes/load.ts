@@ -10,8 +10,8 @@ import {
 
 const CLIENTS = 4;
 
-/** Longer than an election and a reconnect on a busy machine, and shorter than a lost quorum. */
-const LONGEST_PAUSE_MS = 10_000;
+/** Our client gives up its session after an outage of this length, although the servers keep it. */
+export const SESSION_TIMEOUT_MS = 120_000;
 
 export class Load implements AsyncDisposable {
   readonly #clients: readonly ZooKeeper[];
@@ -27,7 +27,7 @@ export class Load implements AsyncDisposable {
 
   constructor(address: string, options: ClientOptions = {}) {
     this.#clients = Array.from({ length: CLIENTS }, () =>
-      connect(address, { ...options, renewSession: false }),
+      connect(address, { ...options, sessionTimeoutMs: SESSION_TIMEOUT_MS, renewSession: false }),
     );
   }
 
@@ -63,15 +63,15 @@ export class Load implements AsyncDisposable {
     this.#lastWriteMs = nowMs;
   }
 
-  /** Stops the writes. Rejects if a write, a session or the quorum was lost, as any client sees. */
-  async verify(): Promise<string> {
+  /** Stops the writes. Rejects if any client misses a write or a session, or they paused longer. */
+  async verify(maxPauseMs: number): Promise<string> {
     this.#isRunning = false;
     await Promise.all(this.#writers);
     this.#notePause();
 
     const pauseMs = Math.round(this.#longestPauseMs);
     assert.ifError(this.#unexpected[0]);
-    assert(pauseMs < LONGEST_PAUSE_MS, `No write succeeded for ${pauseMs} ms.`);
+    assert(pauseMs < maxPauseMs, `No write succeeded for ${pauseMs} ms.`);
 
     const sessions = this.#clients.map((_, at) => `${this.#root}/session-${at}`);
     for (const zk of this.#clients) {

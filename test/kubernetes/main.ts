@@ -17,7 +17,7 @@ const NAMESPACES = ["--pid", "--net", "--mount-proc", "--uts", "--ipc", "--kill-
 const command = commandLine(
   "npm run check -- kubernetes",
   `Starts a Kubernetes node in namespaces of its own, and upgrades, scales and resizes releases of
-  the Helm chart while clients write. No write, no session and no quorum may be lost.`,
+  the Helm chart while clients write. No write and no session may be lost.`,
 ).argument("[scenarios...]", `${NAMES.join(", ")} (default: all)`);
 
 await runTool(command, async (chosen) => {

@@ -1,15 +1,19 @@
 /** A release of the chart on the test's node, and what an operator does with it. */
-import { rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { execa } from "execa";
 import { until } from "../../harness/processes/until.ts";
 import { CHART } from "../deployments/helm.ts";
 import { kubectl, pods, type Resource, read } from "./cluster.ts";
+import { SESSION_TIMEOUT_MS } from "./load.ts";
 
 const PATIENCE = { timeoutMs: 300_000, everyMs: 1000 };
 
-/** What lets seven servers run on one small node without a registry. */
-const ON_ONE_NODE = [
+const COMMON_VALUES = [
+  `settings.maxSessionTimeout=${SESSION_TIMEOUT_MS}`,
+  "sessions.secret=sessions",
+
+  // Seven servers run on one small node without a registry.
   "separateNodes=preferred",
   "image.pullPolicy=Never",
   "resources.requests.cpu=10m",
@@ -30,7 +34,7 @@ export class Release {
   async upgrade(values: object): Promise<void> {
     const input = JSON.stringify({ ...values, fullnameOverride: this.name });
     await execa({ input })`helm upgrade --install ${this.name} ${CHART} --values=-
-      --set=${ON_ONE_NODE} --force-conflicts`;
+      --set=${COMMON_VALUES} --force-conflicts`;
   }
 
   async rollBack(): Promise<void> {
@@ -54,6 +58,20 @@ export class Release {
 
   async pods(): Promise<Resource[]> {
     return (await pods()).filter(({ metadata }) => metadata.labels.app === this.name);
+  }
+
+  /** Changes when the pod is replaced. */
+  async uidOf(number: number): Promise<string | undefined> {
+    return (await read(`api/v1/namespaces/default/pods/${this.name}-${number}`)).metadata?.uid;
+  }
+
+  async untilReplaced(number: number, uid: string | undefined): Promise<void> {
+    await until(`a new pod ${number}`, async () => (await this.uidOf(number)) !== uid, PATIENCE);
+  }
+
+  async untilWritable(number: number): Promise<void> {
+    const write = () => this.exec(number, "zoetrope cli create -s /written && echo done");
+    await until(`a write at pod ${number}`, () => write().catch(() => null), PATIENCE);
   }
 
   async untilPods(count: number): Promise<void> {
@@ -80,13 +98,13 @@ export class Release {
     await until(`${voters} voters and ${observers} observers`, isSettled, PATIENCE);
   }
 
-  /** Waits until one of these pods has logged the text. */
-  async untilLogged(numbers: readonly number[], text: string): Promise<void> {
-    const hasLogged = async () => {
-      const logs = numbers.map((number) => kubectl(`logs ${this.name}-${number}`).catch(() => ""));
-      return (await Promise.all(logs)).some((log) => log.includes(text));
+  /** Waits until the pod has logged the text, and returns its log. */
+  untilLogged(number: number, text: string): Promise<string> {
+    const logWithText = async () => {
+      const log = await kubectl(`logs ${this.name}-${number}`).catch(() => "");
+      return log.includes(text) ? log : null;
     };
-    await until(`"${text}" in a log`, hasLogged, PATIENCE);
+    return until(`"${text}" in a log`, logWithText, PATIENCE);
   }
 
   exec(number: number, script: string): Promise<string> {
@@ -95,23 +113,24 @@ export class Release {
   }
 
   /**
-   * Kills the server of a pod, and makes its starts fail, as a broken volume would.
-   * @returns a function that repairs the volume, and replaces the pod if it still exists
+   * Kills the server of a pod, and makes its starts fail, by overwriting a file of its volume.
+   * @returns a function that restores the file, and replaces the pod if it still exists
    */
-  async break(number: number): Promise<() => Promise<void>> {
+  async break(number: number, name = "myid"): Promise<() => Promise<void>> {
     const pod = `${this.name}-${number}`;
     const claim = await read(`api/v1/namespaces/default/persistentvolumeclaims/data-${pod}`);
     const volume = await read(`api/v1/persistentvolumes/${claim.spec.volumeName}`);
-    const myid = `${volume.spec.local.path}/myid`;
+    const file = `${volume.spec.local.path}/${name}`;
+    const content = readFileSync(file);
 
-    writeFileSync(myid, "broken");
+    writeFileSync(file, "broken");
     await this.exec(number, "kill -KILL -1").catch(() => "The container ends with its server.");
 
     const isDown = async () => !isReady(await read(`api/v1/namespaces/default/pods/${pod}`));
     await until(`${pod} is not ready`, isDown, PATIENCE);
 
     return async () => {
-      rmSync(myid);
+      writeFileSync(file, content);
       await kubectl(`delete pod ${pod} --ignore-not-found --wait=false`);
     };
   }

@@ -5,198 +5,129 @@ import { join } from "node:path";
 import { Authority } from "../../harness/processes/certificates.ts";
 import { sleep } from "../../harness/processes/until.ts";
 import { type ClientOptions, connect, NoAuth } from "../../src/client/index.ts";
-import { kubectl, read } from "./cluster.ts";
+import { kubectl } from "./cluster.ts";
 import { Load } from "./load.ts";
 import type { Release } from "./release.ts";
 
-const IS_HELD = "the quorum needs it";
+/** Longer than an election and a reconnect on a busy machine. */
+const ELECTION_MS = 10_000;
 
-/** Longer than a pod waits when it is left alone, and than the pause that `Load` allows. */
-const HOLD_MS = 20_000;
+/** For a step in which the quorum needs a pod that is being replaced. */
+const WITH_OUTAGE = { maxPauseMs: 100_000 };
+
+/** Longer than a pod without a leader needs to become ready (deploy/image/pod.sh). */
+const BEYOND_JOINING_MS = 45_000;
 
 type Scenario = (release: Release) => Promise<void>;
 
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
-  async "not-ready"(release) {
+  async updates(release) {
+    console.log("  an install with a mistyped image is corrected");
+    await release.upgrade({ image: { tag: "mistyped" } });
+    await release.untilPods(3);
     await release.upgrade({});
     await release.untilSettled(3);
 
-    const idOfLastPod = async () =>
-      (await read(`api/v1/namespaces/default/pods/${release.name}-2`)).metadata?.uid;
+    await underLoad(release, "kubectl rollout restart", async () => {
+      await kubectl(`rollout restart statefulset/${release.name}`);
+      await release.untilSettled(3);
+    });
 
-    const updates = {
-      "helm upgrade": () => release.upgrade({ settings: { maxClientCnxns: 100 } }),
-      "helm rollback": () => release.rollBack(),
-      "kubectl rollout restart": () => kubectl(`rollout restart statefulset/${release.name}`),
-    };
-    for (const [name, update] of Object.entries(updates)) {
-      await underLoad(release, `${name} while a pod is not ready`, async () => {
-        const repair = await release.break(0);
-        const needed = await idOfLastPod();
-        await update();
-        await release.untilLogged([2], IS_HELD);
-        await sleep(HOLD_MS);
+    await underLoad(release, "a wrong upgrade stops at one pod, and is rolled back", async () => {
+      // The new server cannot reach the others, because it alone expects TLS of them.
+      const { values } = await createSecrets(release);
+      const next = await release.uidOf(1);
+      await release.upgrade({ tls: { ...values.tls, keepPlainPort: true } });
+      await release.untilLogged(2, "does not serve clients");
+      await sleep(BEYOND_JOINING_MS);
+      assert.equal(await release.uidOf(1), next, "The wrong upgrade has reached a second pod.");
 
-        // A new pod starts so soon that clients cannot tell the lost quorum from an election.
-        assert.equal(await idOfLastPod(), needed, "A pod that the quorum needs was replaced.");
-
-        await repair();
-        await release.untilSettled(3);
-      });
-    }
+      await release.rollBack();
+      await release.untilSettled(3);
+    });
   },
 
-  async scale(release) {
+  async repair(release) {
     await release.upgrade({});
     await release.untilSettled(3);
 
-    await underLoad(release, "kubectl scale to 1 and back", async () => {
-      await release.scale(1);
-      await release.untilLogged([1, 2], IS_HELD);
-      await sleep(HOLD_MS);
+    await underLoad(release, "the advice of a crash-looping pod is followed", async () => {
+      const healthy = await release.uidOf(2);
+      await release.break(0, "version-2/acceptedEpoch");
+      const log = await release.untilLogged(0, "diagnosticMode.pods={0}");
+      const [advice] = /zoetrope rejoin \S+\w/.exec(log) ?? assert.fail(log);
 
-      await release.scale(3);
+      await release.upgrade({ diagnosticMode: { pods: [0] } });
+      await kubectl(`delete pod ${release.name}-0`);
+      await release.untilLogged(0, "runs no server");
+      console.log(`    ${advice}`);
+      await release.exec(0, advice);
+
+      await release.upgrade({});
+      await kubectl(`delete pod ${release.name}-0`);
       await release.untilSettled(3);
+      assert.equal(await release.uidOf(2), healthy, "A healthy pod was replaced.");
     });
 
-    await underLoad(release, "kubectl delete of two pods at once", async () => {
-      await kubectl(`delete pod ${release.name}-0 ${release.name}-1`);
+    const upgrade = async () => {
+      const broken = await release.uidOf(0);
+      const repair = await release.break(0);
+      await release.upgrade({ settings: { maxClientCnxns: 100 } });
+      await release.untilReplaced(0, broken);
+
+      await repair();
       await release.untilSettled(3);
-    });
-
-    await underLoad(release, "kubectl scale to 4 adds an observer", async () => {
-      await release.scale(4);
-      await release.untilSettled(3, 1);
-    });
-
-    await release.exec(0, "zoetrope cli create /kept");
-    await release.scale(0);
-    await release.untilPods(0);
-    await release.scale(3);
-    await release.untilSettled(3);
-    await release.exec(1, "zoetrope cli get /kept");
+    };
+    await underLoad(release, "an upgrade while a pod is down", upgrade, WITH_OUTAGE);
   },
 
   async resize(release) {
-    await release.upgrade({});
-    await release.untilSettled(3);
+    const resizeTo = (servers: number) => async () => {
+      await release.upgrade({ servers });
+      await release.untilSettled(servers);
+    };
+    await resizeTo(3)();
 
-    // The second growth finds the volumes of the first.
-    for (const servers of [5, 3, 7, 3]) {
-      await underLoad(release, `helm upgrade to ${servers} servers`, async () => {
-        await release.upgrade({ servers });
-        await release.untilSettled(servers);
-      });
-    }
-  },
+    await underLoad(release, "from 3 to 5 servers", resizeTo(5));
+    await underLoad(release, "from 5 to 7 servers", resizeTo(7));
+    await underLoad(release, "from 7 to 5 servers", resizeTo(5));
+    await underLoad(release, "from 5 to 3 servers", resizeTo(3), WITH_OUTAGE);
+    await underLoad(release, "from 3 to 5 servers with their old volumes", resizeTo(5));
 
-  async interrupted(release) {
-    await release.upgrade({ servers: 5 });
-    await release.untilSettled(5);
-
-    await underLoad(release, "a rollback in the middle of shrinking", async () => {
+    const changeOfMind = async () => {
+      const last = await release.uidOf(1);
       await release.upgrade({ servers: 3 });
-      await release.untilPods(3);
+      await release.untilReplaced(1, last);
       await release.rollBack();
       await release.untilSettled(5);
-    });
+    };
+    await underLoad(release, "a rollback in the middle of shrinking", changeOfMind, WITH_OUTAGE);
+  },
 
-    await underLoad(release, "shrinking while an added server is down", async () => {
-      const repair = await release.break(4);
-      await release.upgrade({ servers: 3 });
-      await release.untilSettled(3);
-      await repair();
-    });
+  async failures(release) {
+    await release.upgrade({ servers: 5 });
+    await release.untilSettled(5);
 
-    await underLoad(release, "growing again, with the volume of that server", async () => {
-      await release.upgrade({ servers: 5 });
+    const loseVolumes = async () => {
+      await release.scale(0);
+      await release.untilPods(0);
+      await kubectl(`delete pvc data-${release.name}-0 data-${release.name}-1`);
+      await release.scale(5);
       await release.untilSettled(5);
-    });
+    };
+    await underLoad(release, "all pods stop, and two lose their volumes", loseVolumes, WITH_OUTAGE);
 
-    await underLoad(release, "shrinking while a founder is down", async () => {
-      const repair = await release.break(0);
-      await release.upgrade({ servers: 3 });
-      await release.untilLogged([2, 3, 4], IS_HELD);
-      await sleep(HOLD_MS);
+    const failInTurn = async () => {
+      await release.scale(4);
+      await release.untilPods(4);
+      const repairs = [await release.break(0), await release.break(1)];
+      await release.scale(5);
+      await release.untilWritable(4);
 
-      await repair();
-      await release.untilSettled(3);
-    });
-  },
-
-  async frozen(release) {
-    await release.upgrade({ servers: 5 });
-    await release.untilSettled(5);
-
-    await underLoad(release, "shrinking while an added server ignores SIGTERM", async () => {
-      await release.exec(4, "kill -STOP -1");
-      await release.upgrade({ servers: 3 });
-      await release.untilSettled(3);
-    });
-  },
-
-  async volumes(release) {
-    await release.upgrade({ servers: 5 });
-    await release.untilSettled(5);
-    await release.exec(0, "zoetrope cli create /kept");
-
-    await underLoad(release, "two founders of five servers get new volumes", async () => {
-      const names = [0, 1].map((number) => `${release.name}-${number}`);
-      await kubectl(`delete pvc data-${names[0]} data-${names[1]} --wait=false`);
-      await kubectl(`delete pod ${names.join(" ")}`);
+      for (const repair of repairs) await repair();
       await release.untilSettled(5);
-    });
-    assert.equal(await release.exec(0, "cat /data/first-voters"), "1 2 3 4 5");
-
-    console.log("  two founders with new volumes start before the other servers");
-    await release.scale(0);
-    await release.untilPods(0);
-    await kubectl(`delete pvc data-${release.name}-0 data-${release.name}-1`);
-    await release.scale(2);
-    await release.untilLogged([0], "this server does not serve clients");
-    await release.scale(5);
-    await release.untilSettled(5);
-    await release.exec(0, "zoetrope cli get /kept");
-
-    await release.uninstall();
-    await release.upgrade({ servers: 3 });
-    await release.untilSettled(3);
-    await release.exec(0, "zoetrope cli get /kept");
-  },
-
-  async "empty-majority"(release) {
-    await release.upgrade({});
-    await release.untilSettled(3);
-    await release.exec(0, "zoetrope cli create /kept");
-
-    // A founder and two further servers without data run, and the two servers with data do not.
-    const repairs = [await release.break(1), await release.break(2)];
-    await release.uninstall();
-    await kubectl(`delete pvc data-${release.name}-0`);
-    await release.upgrade({ servers: 5 });
-    for (const number of [0, 3, 4]) await release.untilLogged([number], "does not serve clients");
-
-    for (const repair of repairs) await repair();
-    await release.untilSettled(5);
-    for (const number of [0, 3]) await release.exec(number, "zoetrope cli get /kept");
-  },
-
-  async "read-only"(release) {
-    const settings = { "readonlymode.enabled": true };
-    await release.upgrade({ settings });
-    await release.untilSettled(3);
-
-    await underLoad(release, "an upgrade that leaves a pod in read-only mode", async () => {
-      // This server cannot reach the others, because it alone expects TLS of them.
-      const { values } = await createSecrets(release);
-      await release.upgrade({ settings, tls: { ...values.tls, keepPlainPort: true } });
-      await release.untilLogged([1], IS_HELD);
-      await sleep(HOLD_MS);
-
-      await release.rollBack();
-      await kubectl(`delete pod ${release.name}-2`);
-      await release.untilSettled(3);
-    });
+    };
+    await underLoad(release, "a pod returns after two others fail", failInTurn, WITH_OUTAGE);
   },
 
   async standalone(release) {
@@ -205,7 +136,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
     await underLoad(release, "kubectl scale of a standalone server", async () => {
       await release.scale(2);
-      await release.untilLogged([1], "would be a second server");
+      await release.untilLogged(1, "not in the list of members");
       await release.scale(1);
       await release.untilSettled(1);
     });
@@ -222,13 +153,13 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       await release.upgrade({ ...values, servers: 5, observers: 1 });
       await release.untilSettled(5, 1);
     };
-    await underLoad(release, "growing with TLS and logins", grow, client);
+    await underLoad(release, "growing with TLS and logins", grow, { client });
 
     const shrink = async () => {
       await release.upgrade({ ...values, observers: 1 });
       await release.untilSettled(3, 1);
     };
-    await underLoad(release, "a voter becomes an observer", shrink, client);
+    await underLoad(release, "a voter becomes an observer", shrink, { ...WITH_OUTAGE, client });
     assert.match(await release.exec(3, "curl -s localhost:8080/commands/stats"), /"observer"/);
 
     await using zk = connect(await release.address(2281), client);
@@ -245,14 +176,14 @@ async function underLoad(
   release: Release,
   what: string,
   act: () => Promise<void>,
-  client: ClientOptions = {},
+  { client = {}, maxPauseMs = ELECTION_MS }: { client?: ClientOptions; maxPauseMs?: number } = {},
 ): Promise<void> {
   console.log(`  ${what}`);
   await using load = new Load(await release.address(client.tls ? 2281 : 2181), client);
 
   await load.start();
   await act();
-  console.log(`    ${await load.verify()}`);
+  console.log(`    ${await load.verify(maxPauseMs)}`);
 }
 
 /** Returns values that use TLS, logins and the other extras, and the options for a client. */

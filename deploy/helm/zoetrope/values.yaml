@@ -1,4 +1,6 @@
-# The number of servers that vote: 1, 3, 5 or 7. An upgrade can change it between 3, 5 and 7.
+# The number of servers that vote: 1, 3, 5 or 7. An upgrade can go between 3 and 5, and between 5
+# and 7. NEVER go from 3 to 7 at once: the four new servers could begin an empty tree. `helm upgrade`
+# refuses that, but `helm template`, Argo CD and `helm rollback` do not know the old size.
 servers: 3
 
 # Further servers, which serve clients but do not vote. They need `servers` to be 3 or more.
@@ -48,8 +50,8 @@ superUser:
 
 sessions:
   # The name of a Secret with the key `session-secret`, from which the passwords of sessions are
-  # derived. If empty, the chart creates one. Name your own if you use `helm template` or Argo CD:
-  # they would create a new one each time, and that ends the sessions.
+  # derived. Without it, the passwords follow from the sessions' ids, as in Apache ZooKeeper. Adding
+  # or changing the secret later ends all sessions.
   secret: ""
 
 monitoring:
@@ -68,9 +70,13 @@ disruptionBudget: true
 # Two servers on one node would fail together. Choose `preferred` for a trial on fewer nodes.
 separateNodes: required
 
-# A pod that is deleted usually ends within seconds. But while the quorum needs it, because another
-# pod is not ready, it runs on. After this time, Kubernetes kills it all the same. This is 30 days.
-terminationGracePeriodSeconds: 2592000
+# A server stops within 2.5 s. If it hangs, Kubernetes kills it after this time.
+terminationGracePeriodSeconds: 30
+
+diagnosticMode:
+  # The numbers of pods that start without their server, so that you can work on their files. See
+  # "Repair a pod" in deploy/README.md.
+  pods: []
 
 # More lines of zoo.cfg, such as `maxClientCnxns: 200`. They replace the chart's own. A value
 # cannot contain blanks, except after the commas of a list.

@@ -16,7 +16,6 @@ import { loadConfig, startFailure } from "../../host/config/load-config.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
 import { bitnami } from "./bitnami.ts";
 import { confluent } from "./confluent.ts";
-import { printExports } from "./exports.ts";
 import { Variables } from "./image.ts";
 import { official } from "./official.ts";
 import { prepare, UNPROTECTED_MARKER } from "./prepare.ts";
@@ -98,6 +97,15 @@ function setUp(name: string, { onlyOfficial }: { readonly onlyOfficial: boolean 
     ZOOCFG,
     ZOETROPE_RUN_AS: user === null ? "" : `${user.uid}:${user.gid}`,
   });
+}
+
+/** Prints `export` commands for a shell to evaluate. A variable without a value is left out. */
+function printExports(variables: Readonly<Record<string, string | undefined>>): void {
+  for (const [key, value] of Object.entries(variables)) {
+    if (value !== undefined) {
+      process.stdout.write(`export ${key}='${value.replaceAll("'", "'\\''")}'\n`);
+    }
+  }
 }
 
 /**

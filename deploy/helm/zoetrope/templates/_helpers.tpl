@@ -26,8 +26,15 @@
 {{- end }}
 {{- end }}
 
-{{/* The number of servers that found the ensemble. All others join it by a reconfig. */}}
-{{- define "zoetrope.founders" -}}
+{{/* The `server.N` lines. They have no client port, so that turning TLS on does not change them. */}}
+{{- define "zoetrope.members" -}}
+{{- range $pod, $host := include "zoetrope.hosts" . | splitList " " }}
+server.{{ add1 $pod }}={{ $host }}:2888:3888{{ if ge $pod (int $.Values.servers) }}:observer{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* The smallest size that this release can get: 1 for a standalone server, and otherwise 3. */}}
+{{- define "zoetrope.fewestServers" -}}
 {{- min .Values.servers 3 }}
 {{- end }}
 
@@ -41,14 +48,13 @@
 quorumListenOnAllIPs=true
 autopurge.purgeInterval=1
 4lw.commands.whitelist=srvr,mntr,ruok
-zoetrope.sessionSecretFile=/secret/session-secret
 
 {{- if include "zoetrope.hasPlainPort" . }}
 clientPort=2181
 {{- end }}
 
-{{- if gt (int .Values.servers) 1 }}
-reconfigEnabled=true
+{{- if .Values.sessions.secret }}
+zoetrope.sessionSecretFile=/secret/session-secret
 {{- end }}
 
 {{- if .Values.monitoring.metrics }}
@@ -66,7 +72,7 @@ ssl.quorum.trustStore.location=/tls/ca.crt
 {{- end }}
 
 {{- if .Values.logins.secret }}
-zoetrope.sasl.users=/dev/shm/zoetrope-users
+zoetrope.sasl.users=/logins/users
 {{- if .Values.logins.required }}
 enforce.auth.enabled=true
 enforce.auth.schemes=sasl

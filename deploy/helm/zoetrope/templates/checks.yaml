@@ -6,61 +6,15 @@
 {{- fail (printf "The name %s has more than 52 characters. Choose a shorter one." $name) }}
 {{- end }}
 
-{{- /*
-A standalone server cannot reconfigure, and two new servers would have a quorum without its data.
-The volumes are asked too, because they outlive a release.
-*/}}
-{{- $set := lookup "apps/v1" "StatefulSet" .Release.Namespace $name }}
-{{- $claim := lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-0" $name) }}
-{{- range append (dig "spec" "volumeClaimTemplates" list $set) $claim }}
-{{- $before := dig "metadata" "annotations" "zoetrope/servers" "" . }}
-{{- if and $before (ne $before (include "zoetrope.founders" $)) }}
-{{- $kept := eq $before "3" | ternary "servers=3, 5 or 7," (printf "servers=%s," $before) }}
-{{- fail (cat
-  "The volumes of" $name "cannot be used with" (printf "servers=%v:" $.Values.servers)
-  "that could lose writes. Keep" $kept "or copy the data to a new release:"
-  "see \"Change the size\" in deploy/README.md.") }}
-{{- end }}
-{{- end }}
-
-{{- /* Added servers could go on with their old data, beside three founders that begin empty. */}}
-{{- $founders := list }}
-{{- $added := list }}
-{{- range $pod := until 7 }}
-{{- $volume := printf "data-%s-%d" $name $pod }}
-{{- if lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $volume }}
-{{- if lt $pod 3 }}{{ $founders = append $founders $volume }}
-{{- else }}{{ $added = append $added $volume }}{{ end }}
-{{- end }}
-{{- end }}
-{{- if and $added (not $founders) }}
-{{- fail (cat
-  "These PersistentVolumeClaims are left over from an earlier ensemble, and could become a second"
-  "one:" (printf "%s." (join ", " $added)) "Delete them, or choose another name for the release.") }}
-{{- end }}
-
-{{- /*
-Shrinking can stop all pods but the first two at once. If those two are down, the others would take
-that for the end of the release, and would not wait.
-*/}}
-{{- $isShrinking := lt (add .Values.servers .Values.observers) (dig "spec" "replicas" 0 $set | int) }}
-{{- if and $isShrinking (gt (int .Values.servers) 1) (dig "status" "readyReplicas" 0 $set) }}
-{{- $hasReadyPod := false }}
-{{- range $number := until 2 }}
-{{- $pod := lookup "v1" "Pod" $.Release.Namespace (printf "%s-%d" $name $number) }}
-{{- range dig "status" "containerStatuses" list $pod }}
-{{- if .ready }}{{ $hasReadyPod = true }}{{ end }}
-{{- end }}
-{{- end }}
-{{- if not $hasReadyPod }}
-{{- fail (printf
-  "The pods %s-0 and %s-1 are not ready, so fewer pods could lose the quorum. Repair them first."
-  $name $name) }}
-{{- end }}
-{{- end }}
-
 {{- if and .Values.observers (eq (int .Values.servers) 1) }}
 {{- fail "A standalone server cannot have observers. Set servers to 3 or more." }}
+{{- end }}
+
+{{- $podCount := add .Values.servers .Values.observers }}
+{{- range .Values.diagnosticMode.pods }}
+{{- if ge (int .) $podCount }}
+{{- fail (cat "diagnosticMode.pods names the pod" . "but the last pod is" (sub $podCount 1)) }}
+{{- end }}
 {{- end }}
 
 {{- $members := "(server|group|weight)\\..*|peerType|reconfigEnabled|dynamicConfigFile" }}
@@ -74,15 +28,13 @@ that for the end of the release, and would not wait.
 {{- fail (cat
   "Remove" $key "from settings: the chart decides the members, the directories and the ports.") }}
 {{- end }}
-{{- if regexMatch "^(zookeeper\\.)?DigestAuthenticationProvider\\." $key }}
-{{- fail (cat
-  "Remove" $key "from settings: the pods log in with a digest to change the members."
-  "For a super user, set superUser.secret.") }}
+{{- if and $.Values.superUser.secret (contains "DigestAuthenticationProvider." $key) }}
+{{- fail (cat "Remove" $key "from settings: it would conflict with superUser.secret.") }}
 {{- end }}
 {{- end }}
 
 {{- range .Values.extraEnv }}
-{{- if regexMatch "^(ZOO_.*|ZOOCFG(DIR)?|ZOETROPE_(SERVERS|IMAGE|CONFIG_LINK)|HOSTNAME)$" .name }}
+{{- if regexMatch "^(ZOO_.*|ZOOCFG(DIR)?|ZOETROPE_(IMAGE|CONFIG_LINK)|HOSTNAME)$" .name }}
 {{- fail (cat "Remove" .name "from extraEnv: the chart writes zoo.cfg. Use settings instead.") }}
 {{- end }}
 {{- end }}

@@ -8,7 +8,7 @@ metadata:
 spec:
   serviceName: {{ $name }}-servers
   replicas: {{ add .Values.servers .Values.observers }}
-  # The first pod cannot become ready alone. An update still replaces one pod at a time.
+  # The first pod cannot serve alone. An update still replaces one pod at a time.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: {{ $name }} }
@@ -19,14 +19,14 @@ spec:
         {{- $standard := dict "app.kubernetes.io/name" "zoetrope" }}
         {{- $_ := set $standard "app.kubernetes.io/instance" .Release.Name }}
         {{- merge (dict) .Values.podLabels $standard | toYaml | nindent 8 }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      annotations:
+        {{- /* size-checks.yaml reads this at the next upgrade. */}}
+        {{- $size := dict "zoetrope/voters" (toString .Values.servers) }}
+        {{- merge $size .Values.podAnnotations | toYaml | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # A pod that is deleted runs on for as long as the quorum needs it.
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
       {{- with .Values.podSecurityContext }}
       securityContext: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -68,11 +68,16 @@ spec:
                 labelSelector:
                   matchLabels: { app: {{ $name }} }
           {{- end }}
+      {{- $hasSecrets := or .Values.sessions.secret .Values.tls.secret .Values.logins.secret }}
+      {{- if or $hasSecrets .Values.superUser.secret .Values.extraVolumes }}
       volumes:
+      {{- end }}
+        {{- with .Values.sessions.secret }}
         - name: secret
           secret:
-            secretName: {{ .Values.sessions.secret | default (print $name "-sessions") | quote }}
+            secretName: {{ quote . }}
             defaultMode: 0440
+        {{- end }}
         {{- with .Values.tls.secret }}
         - name: tls
           secret:
@@ -111,9 +116,12 @@ spec:
             # The log must be on the persistent volume too; the image would put it into /datalog.
             - name: ZOO_DATA_LOG_DIR
               value: /data
-            # The number of voters. Further pods are observers.
-            - name: ZOETROPE_SERVERS
-              value: {{ quote .Values.servers }}
+            - name: DIAGNOSTIC_PODS
+              valueFrom:
+                configMapKeyRef: { name: {{ $name }}-diagnostic-mode, key: pods }
+            - name: ZOO_SERVERS
+              value: >-
+                {{- include "zoetrope.members" . | trim | nindent 16 }}
             - name: ZOO_CFG_EXTRA
               value: >-
                 {{- include "zoetrope.settings" . | nindent 16 }}
@@ -138,14 +146,15 @@ spec:
             periodSeconds: 5
             timeoutSeconds: 15
           livenessProbe:
-            httpGet: { path: /livez, port: admin }
+            exec: { command: [/usr/local/lib/zoetrope-image/pod.sh, live] }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-            terminationGracePeriodSeconds: 30
           volumeMounts:
             - { name: data, mountPath: /data }
+            {{- if .Values.sessions.secret }}
             - { name: secret, mountPath: /secret, readOnly: true }
+            {{- end }}
             {{- if .Values.tls.secret }}
             - { name: tls, mountPath: /tls, readOnly: true }
             {{- end }}
@@ -162,7 +171,7 @@ spec:
     - metadata:
         name: data
         # Kubernetes refuses to change this, and so refuses to go from or to a standalone server.
-        annotations: { zoetrope/servers: {{ include "zoetrope.founders" . | quote }} }
+        annotations: { zoetrope/servers: {{ include "zoetrope.fewestServers" . | quote }} }
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.storage.className }}
