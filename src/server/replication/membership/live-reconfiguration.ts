@@ -126,11 +126,16 @@ interface ReconfigFunctions {
 }
 
 export class LiveReconfiguration {
-  /** Runs only with `reconfigEnabled`. */
   readonly chart: RunningChart<typeof reconfigMachine, ReconfigFunctions>;
 
   readonly #options: LiveReconfigurationOptions;
   readonly #isEnabled: boolean;
+
+  /**
+   * Without reconfigs, only an observer needs the chart. If it was a voter before its zoo.cfg was
+   * edited, it may have the longest history and win an election. It must then step down.
+   */
+  readonly #runsChart: boolean;
 
   /** The configuration that was last passed to `membershipChanged`. */
   #lastReportedText = "";
@@ -143,6 +148,7 @@ export class LiveReconfiguration {
     this.#options = options;
     this.#configured = options.membership.current;
     this.#isEnabled = config.reconfigEnabled && !config.standalone;
+    this.#runsChart = this.#isEnabled || config.peerType === "observer";
 
     this.chart = options.charts.run(reconfigMachine, {
       name: "reconfig",
@@ -159,7 +165,7 @@ export class LiveReconfiguration {
   }
 
   start(): void {
-    if (this.#isEnabled) this.chart.start();
+    if (this.#runsChart) this.chart.start();
   }
 
   /**
@@ -191,9 +197,9 @@ export class LiveReconfiguration {
    */
   readonly reconfigure: Reconfigure = (change, zxid, mayChange) => {
     const check = this.chart.hot.RECONFIG;
-    if (check !== undefined) return check(change, zxid, mayChange);
+    if (this.#isEnabled && check !== undefined) return check(change, zxid, mayChange);
 
-    // The chart does not run: reconfig is switched off, or this is a standalone server.
+    // Reconfig is switched off, or this is a standalone server.
     const { reconfigEnabled } = this.#options.config;
     return reconfigEnabled ? ErrorCode.UNIMPLEMENTED : ErrorCode.RECONFIGDISABLED;
   };
@@ -366,10 +372,10 @@ export class LiveReconfiguration {
 
   /** The epoch is established, so the configuration is committed, and the role must match it. */
   #established(): void {
-    if (!this.#isEnabled) return;
-
-    this.#writeConfigNode();
-    this.#notifyHost();
+    if (this.#isEnabled) {
+      this.#writeConfigNode();
+      this.#notifyHost();
+    }
 
     // If only this server's file makes it an observer, it stays a follower: the leader counts on
     // its vote. So the chart gets `kind`, which considers the leader's configuration too.
@@ -384,7 +390,7 @@ export class LiveReconfiguration {
   }
 
   #send(event: ReconfigEvent): void {
-    if (this.#isEnabled) this.chart.send(event);
+    if (this.#runsChart) this.chart.send(event);
   }
 
   #perform(effect: ReconfigEffect): void {
