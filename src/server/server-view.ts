@@ -26,7 +26,6 @@ import type { EnsembleMember } from "./replication/ensemble-member.ts";
 import type { PeerChart } from "./replication/peer-chart.ts";
 import type { ClientService } from "./requests/client-service.ts";
 import type { ClientConnection } from "./requests/connection/client-connection.ts";
-import { treeMemoryUse } from "./requests/write/tree-budget.ts";
 import type { Database } from "./tree/database.ts";
 import { isVisibleToAll, largestSubtrees } from "./tree/subtree-sizes.ts";
 
@@ -130,7 +129,7 @@ function viewOf(
     ttlNodes: () => database.edits.ttlNodes,
     ephemeralCount: () => database.ephemeralCount,
     approximateDataSize: () => database.approximateDataSize,
-    treeMemory: () => treeMemoryUse(database, config.treeMemoryBytes),
+    treeMemory: () => ({ usedBytes: database.memoryBytes, limitBytes: config.treeMemoryBytes }),
     digestHistory: () => database.digestHistory(),
     ephemerals: function* () {
       for (const owner of database.ephemeralOwners()) {

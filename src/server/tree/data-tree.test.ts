@@ -129,7 +129,7 @@ test("memory of deleted nodes is reused", () => {
   const { database, txns } = fresh();
   const round = (): number => {
     for (let i = 0; i < 2000; i++) database.apply(txns.create(`/n${i}`, "x".repeat(i % 300)));
-    const reserved = database.store.arena.reservedBytes;
+    const reserved = database.store.reservedBytes;
     for (let i = 0; i < 2000; i++) database.apply(txns.delete(`/n${i}`));
     return reserved;
   };

@@ -14,6 +14,7 @@ import { threshold } from "../../common/threshold.ts";
 import type { AclCache } from "./acl/acl-cache.ts";
 import { type EphemeralKind, joinHalves, kindOfOwner } from "./ephemeral-owner.ts";
 import { CacheWarmer } from "./store/cache-warmer.ts";
+import { PIECE_BYTES } from "./store/data-pieces.ts";
 import { PathBytes } from "./store/path-bytes.ts";
 import {
   ACL,
@@ -173,13 +174,9 @@ export class DataTree {
     return orUndefined(this.#store.parent(node));
   }
 
-  /** The node's data. It is a view into the tree's memory, valid until the next txn is applied. */
+  /** A copy of the node's data. */
   data(node: Znode): Buffer | null {
-    const length = this.#store.word(node, DATA_LENGTH);
-    if (length < 0) return null;
-
-    const from = this.#store.dataOffset(node);
-    return this.#store.cellBytes(node).subarray(from, from + length);
+    return this.#store.data(node);
   }
 
   /** Length of the data in bytes; 0 if the data is null. */
@@ -385,9 +382,16 @@ export class DataTree {
     const length = this.#store.word(node, DATA_LENGTH);
     writer.int(length);
 
-    if (length <= 0) return;
-    const from = this.#store.dataOffset(node);
-    writer.rawRange(this.#store.cellBytes(node), from, from + length);
+    if (length >= PIECE_BYTES) {
+      this.#writeParts(writer, node);
+    } else if (length > 0) {
+      const from = this.#store.dataOffset(node);
+      writer.rawRange(this.#store.cellBytes(node), from, from + length);
+    }
+  }
+
+  #writeParts(writer: JuteWriter, node: Znode): void {
+    this.#store.forEachPart(node, (bytes, from, to) => writer.rawRange(bytes, from, to));
   }
 
   /** Whether the node's data is so long that clients should share it: see `sharedData`. */
@@ -400,17 +404,22 @@ export class DataTree {
    * data get the same memory.
    */
   sharedData(node: Znode): Buffer {
-    const from = this.#store.dataOffset(node);
-    const data = this.#store.cellBytes(node).subarray(from, from + this.dataLength(node));
-
     // Comparing takes little time beside sending, and no edit of the tree has to know of the copy.
     const known = this.#sharedData.get(node)?.deref();
-    if (known?.equals(data)) return known;
+    if (known !== undefined && this.#hasData(node, known)) return known;
 
-    const copy = Buffer.from(data);
+    const copy = this.#store.data(node)!;
     if (this.#sharedData.size >= MAX_SHARED_NODES) this.#sharedData.clear();
     this.#sharedData.set(node, new WeakRef(copy));
     return copy;
+  }
+
+  #hasData(node: Znode, data: Buffer): boolean {
+    let isSame = data.length === this.dataLength(node);
+    this.#store.forEachPart(node, (bytes, from, to, offset) => {
+      isSame &&= data.compare(bytes, from, to, offset, offset + to - from) === 0;
+    });
+    return isSame;
   }
 
   /** Estimated size of the encoded list of children, in bytes. */

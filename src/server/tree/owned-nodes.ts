@@ -17,6 +17,7 @@ interface SessionNodes {
   readonly high: number;
   readonly low: number;
   first: Znode;
+  count: number;
   /** Total length of the nodes' paths. */
   pathBytes: number;
 }
@@ -32,6 +33,8 @@ export class OwnedNodes {
 
   /** Total length of the paths of all ephemeral nodes. */
   ephemeralPathBytes = 0;
+
+  containerCount = 0;
 
   #firstContainer = NO_NODE;
   #firstTtl = NO_NODE;
@@ -57,6 +60,11 @@ export class OwnedNodes {
   /** The first of the session's ephemeral nodes; NO_NODE if it has none. */
   firstOf(session: bigint): Znode {
     return this.#bySession.get(session)?.first ?? NO_NODE;
+  }
+
+  /** Number of the session's nodes. */
+  countOf(session: bigint): number {
+    return this.#bySession.get(session)?.count ?? 0;
   }
 
   /** Total length of the paths of the session's nodes. */
@@ -104,6 +112,7 @@ export class OwnedNodes {
 
       case "container":
         this.#firstContainer = this.#push(node, this.#firstContainer);
+        this.containerCount++;
         return;
 
       case "ttl":
@@ -126,6 +135,7 @@ export class OwnedNodes {
     if (kind === "persistent") return;
 
     if (kind === "ephemeral") this.#updateTotals(this.#listOf(high, low), node, -1);
+    if (kind === "container") this.containerCount--;
 
     const next = this.next(node);
     if (this.#cursors.size > 0) {
@@ -167,6 +177,7 @@ export class OwnedNodes {
     this.#firstContainer = NO_NODE;
     this.#firstTtl = NO_NODE;
     this.#ephemerals = 0;
+    this.containerCount = 0;
     this.ephemeralPathBytes = 0;
     this.#recent = null;
   }
@@ -177,7 +188,7 @@ export class OwnedNodes {
 
     const session = joinHalves(high, low);
     const existing = this.#bySession.get(session);
-    this.#recent = existing ?? { high, low, first: NO_NODE, pathBytes: 0 };
+    this.#recent = existing ?? { high, low, first: NO_NODE, count: 0, pathBytes: 0 };
     if (existing === undefined) this.#bySession.set(session, this.#recent);
     return this.#recent;
   }
@@ -185,6 +196,7 @@ export class OwnedNodes {
   /** Counts an ephemeral node that was added (1) or is removed (-1). */
   #updateTotals(list: SessionNodes, node: Znode, change: 1 | -1): void {
     const bytes = change * this.#store.pathBytes(node);
+    list.count += change;
     list.pathBytes += bytes;
     this.ephemeralPathBytes += bytes;
     this.#ephemerals += change;

@@ -254,9 +254,12 @@ export class Quotas {
     const node = this.#child(quota, name);
     if (node === NO_NODE) return null;
 
-    const from = this.#store.dataOffset(node);
-    const length = Math.min(MAX_TEXT_BYTES, Math.max(0, this.#store.word(node, DATA_LENGTH)));
-    return parseStats(this.#store.cellBytes(node).toString("utf8", from, from + length));
+    // The first part of long data is longer than any valid text.
+    let text = "";
+    this.#store.forEachPart(node, (bytes, from, to) => {
+      text ||= bytes.toString("utf8", from, Math.min(to, from + MAX_TEXT_BYTES));
+    });
+    return parseStats(text);
   }
 
   /** `name` begins with a slash. */

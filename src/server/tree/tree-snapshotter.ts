@@ -234,8 +234,8 @@ export class TreeSnapshotter implements TreeCursor {
     view.setInt32(at, dataLength);
     at += 4;
     if (dataLength > 0) {
-      const from = store.dataOffset(node);
-      at += store.cellBytes(node).copy(out, at, from, from + dataLength);
+      store.copyData(node, out, at);
+      at += dataLength;
     }
 
     // The key of the ACL, as a long: its upper half is only the sign.

@@ -97,11 +97,15 @@ const OTHER_HEAP_BYTES = 80 * MIB;
 
 /**
  * What a busy server needs besides its tree and its clients: Node.js, the txns that it keeps for
- * its learners, and buffers that wait for the garbage collector.
+ * its learners, and buffers that wait for the garbage collector (measured in
+ * docs/evidence/benchmarks.md).
  */
-const OTHER_PROCESS_BYTES = 256 * MIB;
+const OTHER_PROCESS_BYTES = 192 * MIB;
 
-/** With the gaps that deletes leave, such a tree still fits into the 64 GiB of its arena. */
+/** The tree's share of the remaining memory. The rest is for clients, and the reserve for locks. */
+const TREE_SHARE = 2 / 3;
+
+/** With the reserve for locks, such a tree still fits into the 64 GiB of its arena. */
 const MAX_TREE_BYTES = 40 * 1024 * MIB;
 
 /** The budgets of a server whose memory is unknown, such as a simulated one. */
@@ -135,7 +139,7 @@ export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetS
   );
 
   const learnerBytes = Math.max(64 * MIB, wholeMiB(processBytes / 4));
-  const treeBytes = Math.max(processBytes / 8, (processBytes - OTHER_PROCESS_BYTES) / 2);
+  const treeBytes = Math.max(processBytes / 8, (processBytes - OTHER_PROCESS_BYTES) * TREE_SHARE);
   return {
     treeMemoryBytes: wholeMiB(Math.min(treeBytes, MAX_TREE_BYTES)),
     aclMemoryBytes: wholeMiB(freeHeapBytes / 2),
@@ -143,6 +147,11 @@ export function budgetsFor({ processBytes, heapBytes }: Memory): Partial<BudgetS
     watchMemoryBytes: wholeMiB(clientMemoryBytes * 0.75),
     learnerMemoryBytes: Math.min(learnerBytes, BUDGET_DEFAULTS.learnerMemoryBytes),
   };
+}
+
+/** The memory with which a process gets at least this default for `zoetrope.treeMemory`. */
+export function processBytesFor(treeBytes: number): number {
+  return OTHER_PROCESS_BYTES + (treeBytes + MIB) / TREE_SHARE;
 }
 
 export const BUDGET_KEYS = {

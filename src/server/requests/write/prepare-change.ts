@@ -28,11 +28,11 @@ import {
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
-import { NO_NODE, RECORD_BYTES, type Znode } from "../../tree/store/znode-records.ts";
+import { NO_NODE, NODE_BYTES, type Znode } from "../../tree/store/znode-records.ts";
 import type { ServingConfig } from "../base/serving-options.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
-import type { TreeBudget } from "./tree-budget.ts";
+import { Growth, type TreeBudget } from "./tree-budget.ts";
 
 /** The opcodes that create a node. */
 export type CreateType =
@@ -116,6 +116,11 @@ export class PrepareChange {
   /** About how many bytes of memory the current request adds to the tree; negative if it frees. */
   growthBytes = 0;
 
+  /** Of all that the current request adds, the kind with the least right to the reserve. */
+  #growth: Growth = Growth.lock;
+
+  #sessionId = 0n as SessionId;
+
   /** In a multi, only the growth by all ops together counts, which `Prepare` checks at its end. */
   #isInMulti = false;
 
@@ -132,7 +137,9 @@ export class PrepareChange {
   }
 
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
-  begin(spareBytes: number, op: number): void {
+  begin(spareBytes: number, op: number, sessionId: SessionId): void {
+    this.#sessionId = sessionId;
+    this.#growth = Growth.lock;
     this.#isInMulti = op === OpCode.multi;
     this.growthBytes = 0;
     this.#spareBytes.left = spareBytes;
@@ -195,7 +202,7 @@ export class PrepareChange {
     this.exceededLimit =
       this.#limitAgainst(path, ephemeral ? sessionId : null) ??
       this.#budget.limitAgainstAcl(acl) ??
-      this.#grow(memoryOfNode(path, size) + this.#memoryOfNewAcl(acl));
+      this.#grow(memoryOfNode(path, size) + this.#memoryOfNewAcl(acl), growthBy(op.flags, size));
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     // All checks have passed, so the changes of the parent and of the node are recorded.
@@ -300,7 +307,8 @@ export class PrepareChange {
 
     if (version !== ANY_VERSION && version !== node.version) return ErrorCode.BADVERSION;
 
-    this.exceededLimit = this.#grow(size - node.dataLength);
+    const addedBytes = size - node.dataLength;
+    this.exceededLimit = this.#grow(mayUseReserve(node) ? Math.max(0, addedBytes) : addedBytes);
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     if (enforceQuota) this.#addQuotaUsage(path, size - node.dataLength, 0, zxid);
@@ -566,9 +574,17 @@ export class PrepareChange {
   /**
    * Counts the bytes that a change adds to the tree. Describes the limit that forbids it, if any.
    */
-  #grow(bytes: number): string | null {
+  #grow(bytes: number, growth: Growth = Growth.data): string | null {
     this.growthBytes += bytes;
-    return bytes > 0 && !this.#isInMulti ? this.#budget.limitAgainstGrowth() : null;
+    if (bytes > 0 && growth < this.#growth) this.#growth = growth;
+
+    return this.#isInMulti ? null : this.limitAgainstGrowth();
+  }
+
+  /** Describes the limit that forbids what the current request adds to the tree; otherwise null. */
+  limitAgainstGrowth(): string | null {
+    if (this.growthBytes <= 0) return null;
+    return this.#budget.limitAgainstGrowth(this.growthBytes, this.#growth, this.#sessionId);
   }
 
   /** A list counts when it is added, but not when it is dropped: other nodes may still have it. */
@@ -620,7 +636,7 @@ export class PrepareChange {
   #remove(parent: ChangeRecord, node: ChangeRecord, zxid: number): void {
     if (this.#config.enforceQuota) this.#addQuotaUsage(node.path, -node.dataLength, -1, zxid);
 
-    this.growthBytes -= memoryOfNode(node.path, node.dataLength);
+    if (!mayUseReserve(node)) this.growthBytes -= memoryOfNode(node.path, node.dataLength);
 
     const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount--;
@@ -672,10 +688,33 @@ export class PrepareChange {
   }
 }
 
+/** What a node with these CreateFlags and this much data may be for. */
+function growthBy(flags: number, dataLength: number): Growth {
+  switch (flags) {
+    case CreateFlags.ephemeral:
+    case CreateFlags.ephemeralSequential:
+      return Growth.lock;
+    case CreateFlags.container:
+      return dataLength === 0 ? Growth.lock : Growth.data;
+    case CreateFlags.persistent:
+      return dataLength === 0 ? Growth.parent : Growth.data;
+    default:
+      return Growth.data;
+  }
+}
+
+/**
+ * Whether the node's memory may have come from the reserve for locks. A multi that frees such memory
+ * cannot spend it on other nodes, or it could move the reserve into the tree bit by bit.
+ */
+function mayUseReserve(node: ChangeRecord): boolean {
+  return node.ephemeralOwner !== 0n;
+}
+
 /** About how much memory a node takes, without its ACL. */
 function memoryOfNode(path: string, dataLength: number): number {
   const nameLength = Buffer.byteLength(path.slice(path.lastIndexOf("/")));
-  return RECORD_BYTES + nameLength + dataLength;
+  return NODE_BYTES + nameLength + dataLength;
 }
 
 /** Size of a node's delete in the txn of a multi: its type, two lengths and the path. */

@@ -210,7 +210,7 @@ export class Prepare {
     this.#reader.reset(bytes, 0, bytes.length);
 
     const spareBytes = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
-    this.#change.begin(spareBytes, request.op);
+    this.#change.begin(spareBytes, request.op, request.sessionId);
     this.records.lastContentCrc = 0;
 
     // This server would not accept such a long request from a client. It came through a server with
@@ -440,7 +440,7 @@ export class Prepare {
       }
     }
 
-    if (change.growthBytes > 0) change.exceededLimit = this.#budget.limitAgainstGrowth();
+    change.exceededLimit ??= change.limitAgainstGrowth();
     if (change.exceededLimit !== null) {
       return this.#failMulti(ops.length, firstGrowing, ErrorCode.BADARGUMENTS);
     }

@@ -6,7 +6,8 @@ import type { Acl } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
-import { Perms } from "../../../common/protocol/opcodes.ts";
+import { CreateFlags, Perms } from "../../../common/protocol/opcodes.ts";
+import { ROOT } from "../../tree/store/znode-records.ts";
 
 const LIMIT_BYTES = 2 ** 20;
 const VALUE = "v".repeat(1000);
@@ -42,11 +43,11 @@ function resultsOfMulti(client: RawClient, ops: readonly op.RawRequest[]) {
 }
 
 test.each<[string, (number: number) => op.RawRequest]>([
-  ["empty nodes", (number) => op.create(`/n${number}`)],
-  ["long names", (number) => op.create(`/${VALUE}${number}`)],
+  ["small nodes", (number) => op.create(`/n${number}`, { data: "v" })],
+  ["long names", (number) => op.create(`/${VALUE}${number}`, { data: "v" })],
   ["large values", (number) => op.create(`/n${number}`, { data: VALUE.repeat(9) })],
   ["ephemeral nodes", (number) => op.create(`/n${number}`, { flags: 1 })],
-  ["different ACLs", (number) => op.create(`/n${number}`, { acl: aclNumber(number) })],
+  ["different ACLs", (number) => op.create(`/n${number}`, { acl: aclNumber(number), data: "v" })],
 ])("a tree of %s grows up to its limit", (_, request) => {
   const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
   fill(server.connect(), request);
@@ -56,7 +57,12 @@ test.each<[string, (number: number) => op.RawRequest]>([
 });
 
 test.each<[string, op.RawRequest, ErrorCode]>([
-  ["a new node", op.create("/new"), ErrorCode.BADARGUMENTS],
+  ["a new node", op.create("/new", { data: "v" }), ErrorCode.BADARGUMENTS],
+  [
+    "a large ephemeral node",
+    op.create("/new", { flags: 1, data: VALUE.repeat(5) }),
+    ErrorCode.BADARGUMENTS,
+  ],
   ["a longer value", op.setData("/n0", `${VALUE}!`), ErrorCode.BADARGUMENTS],
   ["a new ACL", op.setAcl("/n0", aclNumber(1)), ErrorCode.BADARGUMENTS],
   ["a node that exists", op.create("/n0"), ErrorCode.NODEEXISTS],
@@ -94,7 +100,10 @@ test("a full tree refuses a multi only if all its ops together add to the tree",
 
 test.each<[string, op.RawRequest]>([
   ["an ACL that other nodes keep", op.create("/new", { data: "x".repeat(200) })],
-  ["a name that has as many characters, but fewer bytes", op.create(`/${"€".repeat(100)}`)],
+  [
+    "a name that has as many characters, but fewer bytes",
+    op.create(`/${"€".repeat(100)}`, { data: "v" }),
+  ],
 ])("a multi cannot pay for its growth with %s", (_, create) => {
   const acl = aclNumber(0);
   const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
@@ -116,23 +125,61 @@ test("an empty tree has room, whatever the sizes of the nodes that it has had", 
   }
 });
 
-test("gaps that new nodes cannot use count once they are half of the limit", () => {
-  const treeMemoryBytes = 16 * 2 ** 20;
-  const server = new StandaloneServer({ treeMemoryBytes });
+const RESERVE_BYTES = 4 * 2 ** 20;
+const lock = (path: string) =>
+  op.create(path, { flags: CreateFlags.ephemeralSequential, data: VALUE });
+
+test.each<[string, (number: number) => op.RawRequest]>([
+  ["small values", (number) => op.create(`/n${number}`, { data: "v" })],
+  ["large values", (number) => op.create(`/n${number}`, { data: VALUE.repeat(1000) })],
+  ["empty sequential nodes", () => op.create("/n", { flags: CreateFlags.persistentSequential })],
+  ["ephemeral nodes", () => lock("/n")],
+])("after one client has filled the tree with %s, another takes a new lock", (_, request) => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  fill(server.connect(), request);
+
   const client = server.connect();
+  expect(client.one(...op.create("/locks")).err).toBe(ErrorCode.OK);
+  expect(client.one(...lock("/locks/a")).err).toBe(ErrorCode.OK);
+  expect(resultsOfMulti(client, [lock("/locks/b")])).toMatchObject([
+    { path: "/locks/b0000000001" },
+  ]);
+});
 
-  // In each round, every fourth node stays, so that no slab becomes empty.
-  for (const size of [4000, 5000, 6000, 7000, 8000]) {
-    const data = "x".repeat(size);
-    const count = fill(client, (number) => op.create(`/${size}-${number}`, { data }));
-    for (let number = 0; number < count; number++) {
-      if (number % 4 !== 0) client.one(...op.remove(`/${size}-${number}`));
-    }
-  }
+test("empty nodes leave half of the reserve to the locks", () => {
+  const { server, client } = fullServer();
+  fill(client, (number) => op.create(`/${VALUE}${number}`));
 
-  const { memoryBytes, gapBytes } = server.database.store;
-  expect(gapBytes).toBeGreaterThan(treeMemoryBytes / 2);
-  expect(memoryBytes + gapBytes).toBeLessThan(1.55 * treeMemoryBytes);
+  expect(server.database.memoryBytes).toBeLessThan(LIMIT_BYTES + 0.51 * RESERVE_BYTES);
+  expect(client.one(...lock("/lock")).err).toBe(ErrorCode.OK);
+});
+
+test("the locks of many sessions use the reserve, and no more", () => {
+  const { server } = fullServer();
+  for (let session = 0; session < 20; session++) fill(server.connect(), () => lock("/lock"));
+
+  expect((server.database.memoryBytes - LIMIT_BYTES) / RESERVE_BYTES).toBeCloseTo(1);
+});
+
+test("a tree that was loaded far beyond its limit has a reserve too", () => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  server.database.store.setData(ROOT, Buffer.alloc(10 * LIMIT_BYTES));
+  expect(server.connect().one(...lock("/lock")).err).toBe(ErrorCode.OK);
+
+  for (let session = 0; session < 20; session++) fill(server.connect(), () => lock("/lock"));
+  expect(server.database.memoryBytes).toBeLessThan(10 * LIMIT_BYTES + RESERVE_BYTES);
+});
+
+test.each<[string, op.RawRequest]>([
+  ["creates a lock", lock("/other")],
+  ["deletes a lock", op.remove("/lock")],
+  ["empties a lock", op.setData("/lock", "")],
+])("a multi that %s cannot put other data into the reserve", (_, first) => {
+  const { server, client } = fullServer();
+  client.one(...op.create("/lock", { flags: CreateFlags.ephemeral, data: VALUE }));
+
+  resultsOfMulti(client, [first, op.create("/data", { data: "v" })]);
+  expect(server.database.tree.get("/data")).toBeUndefined();
 });
 
 test("writes that are not applied yet count too", () => {

@@ -2,28 +2,29 @@
  * Decides whether the tree may still grow (`zoetrope.treeMemory`). All members hold the same tree,
  * so one that outgrows their memory would end them all at once, and again after each start.
  * etcd's quota and ClickHouse Keeper's soft limit serve the same purpose.
+ *
+ * One application that fills the tree must not stop the locks and elections of all others. So the
+ * nodes that those need may use a reserve beyond the limit.
  */
-import type { Acl } from "../../../../spec/vocabulary.ts";
-import type { MemoryUse } from "../../../common/memory-use.ts";
+import type { Acl, SessionId } from "../../../../spec/vocabulary.ts";
 import type { BudgetSettings } from "../../config/settings.ts";
 import type { Database } from "../../tree/database.ts";
 
-/** More than an empty tree can keep: a slab for each size of cells, and a few spare ones. */
-const MIN_FREE_GAP_BYTES = 8 * 2 ** 20;
+/** What a write adds to the tree. A higher number has more right to the reserve. */
+export const Growth = {
+  data: 0,
+  /** An empty persistent node, which a lock may need as its parent. */
+  parent: 1,
+  /** An ephemeral node, or an empty container. */
+  lock: 2,
+} as const;
+export type Growth = (typeof Growth)[keyof typeof Growth];
 
-/** What counts towards `zoetrope.treeMemory`, and that limit. */
-export function treeMemoryUse(database: Database, limitBytes: number): MemoryUse {
-  return { usedBytes: database.memoryBytes + countedGapBytes(database, limitBytes), limitBytes };
-}
+/** A write that adds more than this cannot use the reserve. */
+const MAX_LOCK_BYTES = 4096;
 
-/**
- * New nodes fill the gaps that deleted ones have left, so a delete should make room. But a gap
- * takes only a node of a similar size. So gaps are free up to half of the limit, and no further.
- */
-function countedGapBytes({ store }: Database, limitBytes: number): number {
-  const freeBytes = Math.max(MIN_FREE_GAP_BYTES, Math.floor(limitBytes / 2));
-  return Math.max(0, store.gapBytes - freeBytes);
-}
+/** The last ordinary write can exceed the limit by a megabyte, which must not use up the reserve. */
+const MIN_RESERVE_BYTES = 4 * 2 ** 20;
 
 export class TreeBudget {
   readonly #database: Database;
@@ -49,20 +50,33 @@ export class TreeBudget {
     this.#config = config;
   }
 
-  /** Describes the limit that forbids the tree to grow now; null if it may grow. */
-  limitAgainstGrowth(): string | null {
+  /** Describes the limit that forbids this session to add `bytes` now; null if it may. */
+  limitAgainstGrowth(bytes: number, growth: Growth, session: SessionId): string | null {
     const { treeMemoryBytes } = this.#config;
-    const gapBytes = countedGapBytes(this.#database, treeMemoryBytes);
-    const usedBytes = this.#database.memoryBytes + gapBytes + this.#pendingBytes();
-    if (usedBytes < treeMemoryBytes) return null;
+    const excessBytes = this.#database.memoryBytes + this.#pendingBytes() - treeMemoryBytes;
+    if (excessBytes < 0) return null;
 
-    const advice =
-      gapBytes > 0
-        ? 'That includes gaps that deleted znodes have left: see "Memory" in ' +
-          "docs/guide/troubleshoot.md"
-        : "Delete znodes, or give all servers more memory";
-    const limit = `${treeMemoryBytes} bytes (zoetrope.treeMemory)`;
-    return `the tree has reached its limit of ${limit}. ${advice}`;
+    const mayUseReserve = growth !== Growth.data && bytes <= MAX_LOCK_BYTES;
+    if (mayUseReserve && this.#hasReserve(excessBytes, growth, session)) return null;
+
+    const reserve = mayUseReserve ? ", and the reserve for locks has no room for this write" : "";
+    return (
+      `the tree has reached its limit of ${treeMemoryBytes} bytes (zoetrope.treeMemory)` +
+      `${reserve}. Delete znodes, or give all servers more memory`
+    );
+  }
+
+  /** Neither empty nodes nor the nodes of one session can take the whole reserve. */
+  #hasReserve(excessBytes: number, growth: Growth, session: SessionId): boolean {
+    const { owned } = this.#database;
+    const reserveBytes = Math.max(this.#config.treeMemoryBytes / 4, MIN_RESERVE_BYTES);
+    if (growth === Growth.parent) return excessBytes < reserveBytes / 2;
+    if (owned.countOf(session) * MAX_LOCK_BYTES >= reserveBytes / 4) return false;
+
+    // A tree that was loaded can be far beyond the limit. The locks are not charged for more of that
+    // than they can have added.
+    const locks = owned.ephemeralCount + owned.containerCount;
+    return Math.min(excessBytes, locks * MAX_LOCK_BYTES + this.#pendingBytes()) < reserveBytes;
   }
 
   /** The same for a write that stores this ACL. Unlike znodes, ACLs are kept on Node's heap. */

@@ -17,6 +17,7 @@
 
 import { threshold } from "../../../common/threshold.ts";
 import { crc32 } from "./crc32.ts";
+import { PIECE_BYTES } from "./data-pieces.ts";
 import {
   CELL,
   DATA_LENGTH,
@@ -138,7 +139,7 @@ export class CacheWarmer {
       const slab = arena.slab(ref);
       const from = arena.offset(ref);
 
-      const length = page[at + NAME_LENGTH]! + page[at + DATA_LENGTH]!;
+      const length = page[at + NAME_LENGTH]! + (page[at + DATA_LENGTH]! % PIECE_BYTES);
       const end = from + Math.min(length, TOUCHED_BYTES);
       for (let byte = from; byte < end; byte += CACHE_LINE_BYTES) sink ^= slab[byte]!;
       if (end > from) sink ^= slab[end - 1]!;

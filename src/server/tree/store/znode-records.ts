@@ -1,10 +1,14 @@
 /**
  * The fixed-size part of every znode, stored as a record of integers. There is no JavaScript object
- * per node, so even a million znodes add no work for the garbage collector. A node is the number of
- * its record: 0 means no node, and 1 is the root. ZnodeStore builds the tree from these records.
+ * per node, so even a million znodes add no work for the garbage collector. A node is a number: 0
+ * means no node, and 1 is the root. ZnodeStore builds the tree from these records.
  *
- * Records lie in pages (Int32Arrays) of 1024. A record has 32 words of 32 bits, which is two cache
- * lines. A 64-bit value takes two words, the upper half first.
+ * A node keeps its number, but its record can move. When a node is deleted, the last record takes
+ * its place, so that a few remaining nodes do not hold on to the memory of many deleted ones.
+ *
+ * Records lie in pages (Int32Arrays) of 512, which are as long as the Arena's slabs, so that each
+ * can reuse the other's memory. A record has 32 words of 32 bits, which is two cache lines. A 64-bit
+ * value takes two words, the upper half first.
  *
  *     words    content
  *      0-14    the stat: czxid, mzxid, pzxid, ctime, mtime, three versions, ephemeral owner
@@ -86,11 +90,18 @@ export const MARKS = 31;
 
 /** A record has 2^RECORD_BITS words, and a page has 2^PAGE_BITS records. */
 const RECORD_BITS = 5;
-const PAGE_BITS = 10;
+const PAGE_BITS = 9;
 const PAGE_RECORDS = 1 << PAGE_BITS;
+const INITIAL_NODES = 16;
 const TWO_32 = 2 ** 32;
 
-export const RECORD_BYTES = 4 << RECORD_BITS;
+const RECORD_WORDS = 1 << RECORD_BITS;
+
+/**
+ * What a node takes besides its name and data: its record, two words here to find that, two buckets
+ * of the PathIndex, and one word in the Arena.
+ */
+export const NODE_BYTES = 4 * (RECORD_WORDS + 5);
 
 export const NO_NODE = 0 as Znode;
 export const ROOT = 1 as Znode;
@@ -99,34 +110,39 @@ export const ROOT = 1 as Znode;
 export class ZnodeRecords {
   #pages: Int32Array[] = [];
 
-  /** Number of records, in use or free, including the unused record 0. */
+  /** Number of records in use, including the record of NO_NODE, which stays filled with zeros. */
   #records = 1;
 
-  /** Head of the list of free records, which are linked through NEXT_SIBLING; 0 if it is empty. */
-  #freeRecord = 0;
+  /** The position of each node's record, counted through all pages; 0 for a deleted node. */
+  #positions: Int32Array = new Int32Array(INITIAL_NODES);
 
-  /** The memory of all pages in bytes. A page stays when its records are freed. */
+  /** The node at each position. After those in use come the numbers of deleted nodes, and zeros. */
+  #nodes: Int32Array = new Int32Array(INITIAL_NODES);
+
+  /** The memory of all pages in bytes. */
   get pageBytes(): number {
-    return this.#pages.length * PAGE_RECORDS * RECORD_BYTES;
+    return this.#pages.length * PAGE_RECORDS * RECORD_WORDS * 4;
   }
 
-  /** The record of a node starts at word `at(node)` of `page(node)`. */
+  /** The record of a node starts at word `at(node)` of `page(node)`, until any node is released. */
   page(node: Znode): Int32Array {
-    return this.#pages[node >>> PAGE_BITS]!;
+    return this.#pages[this.#positions[node]! >>> PAGE_BITS]!;
   }
 
   /** Index of the record's first word in its page. */
   at(node: Znode): number {
-    return (node & (PAGE_RECORDS - 1)) << RECORD_BITS;
+    return firstWordAt(this.#positions[node]!);
   }
 
   /** Reads the word at `field`, which is one of the offsets above. */
   word(node: Znode, field: number): number {
-    return this.#pages[node >>> PAGE_BITS]![((node & (PAGE_RECORDS - 1)) << RECORD_BITS) + field]!;
+    const position = this.#positions[node]!;
+    return this.#pages[position >>> PAGE_BITS]![firstWordAt(position) + field]!;
   }
 
   setWord(node: Znode, field: number, value: number): void {
-    this.#pages[node >>> PAGE_BITS]![((node & (PAGE_RECORDS - 1)) << RECORD_BITS) + field] = value;
+    const position = this.#positions[node]!;
+    this.#pages[position >>> PAGE_BITS]![firstWordAt(position) + field] = value;
   }
 
   /** Reads a zxid or time, which takes two words. */
@@ -147,26 +163,45 @@ export class ZnodeRecords {
 
   /** Allocates a record filled with zeros. */
   take(): Znode {
-    const free = this.#freeRecord as Znode;
-    if (free !== NO_NODE) {
-      this.#freeRecord = this.word(free, NEXT_SIBLING);
-      this.setWord(free, NEXT_SIBLING, 0);
-      return free;
+    const position = this.#records++;
+    if (position >>> PAGE_BITS === this.#pages.length) {
+      this.#pages.push(new Int32Array(PAGE_RECORDS * RECORD_WORDS));
+    }
+    if (position === this.#nodes.length) {
+      this.#nodes = doubled(this.#nodes);
+      this.#positions = doubled(this.#positions);
     }
 
-    if (this.#records >>> PAGE_BITS === this.#pages.length) {
-      this.#pages.push(new Int32Array(PAGE_RECORDS << RECORD_BITS));
-    }
-    return this.#records++ as Znode;
+    // If no deleted node has left its number here, all numbers below `position` are in use.
+    const node = (this.#nodes[position] || position) as Znode;
+    this.#place(node, position);
+    return node;
   }
 
-  /** Frees a record. Its number will be reused. */
+  /** Frees a record, and moves the last one into its place. The node's number will be reused. */
   release(node: Znode): void {
-    const at = this.at(node);
-    this.page(node).fill(0, at, at + (1 << RECORD_BITS));
+    const last = this.#nodes[--this.#records] as Znode;
+    const source = this.page(last);
+    const from = this.at(last);
+    const target = this.page(node);
+    const to = this.at(node);
+    for (let word = 0; word < RECORD_WORDS; word++) {
+      target[to + word] = source[from + word]!;
+      source[from + word] = 0;
+    }
 
-    this.setWord(node, NEXT_SIBLING, this.#freeRecord);
-    this.#freeRecord = node;
+    this.#place(last, this.#positions[node]!);
+    this.#positions[node] = 0;
+    this.#nodes[this.#records] = node;
+
+    // One empty page is kept, for nodes that come and go.
+    const freeRecords = this.#pages.length * PAGE_RECORDS - this.#records;
+    if (freeRecords >= 2 * PAGE_RECORDS) this.#pages.pop();
+  }
+
+  #place(node: Znode, position: number): void {
+    this.#nodes[position] = node;
+    this.#positions[node] = position;
   }
 
   /**
@@ -179,6 +214,17 @@ export class ZnodeRecords {
 
     this.#pages = first === undefined ? [] : [first];
     this.#records = 1;
-    this.#freeRecord = 0;
+    this.#positions = new Int32Array(INITIAL_NODES);
+    this.#nodes = new Int32Array(INITIAL_NODES);
   }
+}
+
+function firstWordAt(position: number): number {
+  return (position & (PAGE_RECORDS - 1)) << RECORD_BITS;
+}
+
+function doubled(numbers: Int32Array): Int32Array {
+  const longer = new Int32Array(2 * numbers.length);
+  longer.set(numbers);
+  return longer;
 }

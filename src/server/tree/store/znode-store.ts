@@ -12,6 +12,8 @@
  *                               | PARENT, FIRST_CHILD |
  *                               | NEXT_SIBLING, ...   |------> other records
  *
+ * Long data is kept in pieces of 8 KiB (data-pieces.ts), and the cell has only what is left over.
+ *
  * Methods take paths as ranges of UTF-8 bytes, so that a read needs no string. `bytes[start, end)`
  * is a whole path. In `bytes[slash, end)`, a slash is followed by the name of one child.
  */
@@ -19,6 +21,7 @@
 import { assert } from "../../../common/assert.ts";
 import { Arena } from "./arena.ts";
 import { copyWithCrc32, crc32, crc32Words } from "./crc32.ts";
+import { DataPieces, type PartVisitor, PIECE_BYTES } from "./data-pieces.ts";
 import { PathIndex } from "./path-index.ts";
 import { LONG_PATH_BYTES, RecentPath } from "./recent-path.ts";
 import { TextMap } from "./text-map.ts";
@@ -34,11 +37,11 @@ import {
   NEXT_IN_BUCKET,
   NEXT_SIBLING,
   NO_NODE,
+  NODE_BYTES,
   PARENT,
   PATH_BYTES,
   PATH_CRC,
   PREVIOUS_SIBLING,
-  RECORD_BYTES,
   ROOT,
   STAT_WORDS,
   type Znode,
@@ -71,7 +74,8 @@ export interface TreeCursor {
 /** Finds, adds and removes znodes. A new store has only the root. */
 export class ZnodeStore extends ZnodeRecords {
   /** The memory for names and data. */
-  arena = new Arena();
+  arena = this.#newArena();
+  #pieces = new DataPieces();
 
   /** The running iterations. Each adds and removes itself. */
   readonly cursors: TreeCursor[] = [];
@@ -110,7 +114,8 @@ export class ZnodeStore extends ZnodeRecords {
   reset(): void {
     for (const cursor of this.cursors.splice(0)) cursor.abandon();
 
-    this.arena = new Arena();
+    this.arena = this.#newArena();
+    this.#pieces = new DataPieces();
     this.#index.reset();
     this.#overflow.clear();
     this.#recent.clear();
@@ -134,12 +139,12 @@ export class ZnodeStore extends ZnodeRecords {
 
   /** The memory that the nodes take, in bytes. */
   get memoryBytes(): number {
-    return this.arena.usedBytes + this.#count * RECORD_BYTES;
+    return this.arena.usedBytes + this.#pieces.arena.usedBytes + this.#count * NODE_BYTES;
   }
 
-  /** The memory that is allocated, but holds no node, in bytes. Deletes leave such gaps. */
-  get gapBytes(): number {
-    return this.arena.reservedBytes + this.pageBytes - this.memoryBytes;
+  /** The memory of all slabs and pages, including their unused ends, in bytes. */
+  get reservedBytes(): number {
+    return this.arena.reservedBytes + this.#pieces.arena.reservedBytes + this.pageBytes;
   }
 
   parent(node: Znode): Znode {
@@ -245,7 +250,7 @@ export class ZnodeStore extends ZnodeRecords {
     return this.word(node, NAME_LENGTH);
   }
 
-  /** Buffer that holds the node's name followed by its data, from `cellOffset` on. */
+  /** Buffer that holds the node's name followed by short data, from `cellOffset` on. */
   cellBytes(node: Znode): Buffer {
     return this.arena.slab(this.word(node, CELL));
   }
@@ -257,6 +262,46 @@ export class ZnodeStore extends ZnodeRecords {
   /** Offset of the node's data in `cellBytes`. */
   dataOffset(node: Znode): number {
     return this.cellOffset(node) + this.word(node, NAME_LENGTH);
+  }
+
+  /** Visits the node's data, in order and in one or more parts. */
+  forEachPart(node: Znode, visit: PartVisitor): void {
+    const length = Math.max(0, this.word(node, DATA_LENGTH));
+    if (length >= PIECE_BYTES) this.#pieces.forEach(node, visit);
+
+    const from = this.dataOffset(node);
+    const rest = length % PIECE_BYTES;
+    if (rest > 0) visit(this.cellBytes(node), from, from + rest, length - rest);
+  }
+
+  /** Copies the node's data into `target`, from `at` on. */
+  copyData(node: Znode, target: Buffer, at: number): void {
+    this.forEachPart(node, (bytes, from, to, offset) => bytes.copy(target, at + offset, from, to));
+  }
+
+  /** A copy of the node's data; null if the data is null. */
+  data(node: Znode): Buffer | null {
+    const length = this.word(node, DATA_LENGTH);
+    if (length < 0) return null;
+
+    const data = Buffer.allocUnsafe(length);
+    this.copyData(node, data, 0);
+    return data;
+  }
+
+  /** Fills the node's memory, which must have the right size already. */
+  #storeData(node: Znode, data: Uint8Array): void {
+    if (data.length < PIECE_BYTES) {
+      this.cellBytes(node).set(data, this.dataOffset(node));
+    } else {
+      this.#storeParts(node, data);
+    }
+  }
+
+  #storeParts(node: Znode, data: Uint8Array): void {
+    this.forEachPart(node, (bytes, from, to, offset) =>
+      bytes.set(data.subarray(offset, offset + to - from), from),
+    );
   }
 
   /** First node of the index chain for this CRC; the chain also holds nodes with other CRCs. */
@@ -380,7 +425,7 @@ export class ZnodeStore extends ZnodeRecords {
     this.#addToIndex(node);
 
     const crc = contentCrc === 0 ? this.#contentCrc(pathCrc, data) : contentCrc;
-    if (data !== null) this.cellBytes(node).set(data, this.dataOffset(node));
+    if (data !== null) this.#storeData(node, data);
     this.setWord(node, CONTENT_CRC, crc);
     return node;
   }
@@ -408,12 +453,14 @@ export class ZnodeStore extends ZnodeRecords {
     this.setWord(node, CONTENT_CRC, pathCrc);
     if (to <= from) return node;
 
-    const cell = this.cellBytes(node);
-    const at = this.dataOffset(node);
-    if (this.#digestEnabled) {
+    if (this.#digestEnabled && to - from < PIECE_BYTES) {
+      const cell = this.cellBytes(node);
+      const at = this.dataOffset(node);
       this.setWord(node, CONTENT_CRC, copyWithCrc32(source, from, to, cell, at, pathCrc));
     } else {
-      cell.set(new Uint8Array(source.buffer, source.byteOffset + from, to - from), at);
+      const data = new Uint8Array(source.buffer, source.byteOffset + from, to - from);
+      this.#storeData(node, data);
+      this.setWord(node, CONTENT_CRC, this.#contentCrc(pathCrc, data));
     }
     return node;
   }
@@ -473,10 +520,11 @@ export class ZnodeStore extends ZnodeRecords {
 
     // The name goes into a new cell.
     const dataBytes = Math.max(dataLength, 0);
-    const ref = this.arena.allocate(length + dataBytes);
+    const ref = this.arena.allocate(length + (dataBytes % PIECE_BYTES), node);
     const cell = this.arena.slab(ref);
     const from = this.arena.offset(ref);
     for (let i = 0; i < length; i++) cell[from + i] = bytes[slash + 1 + i]!;
+    if (dataBytes >= PIECE_BYTES) this.#pieces.resize(node, dataBytes);
 
     page[at + NAME_LENGTH] = length;
     page[at + DATA_LENGTH] = dataLength;
@@ -507,6 +555,7 @@ export class ZnodeStore extends ZnodeRecords {
     this.#unlink(node);
 
     this.arena.free(this.word(node, CELL));
+    if (this.word(node, DATA_LENGTH) >= PIECE_BYTES) this.#pieces.resize(node, 0);
     const page = this.page(node);
     const at = this.at(node);
     this.#bytes -= page[at + PATH_BYTES]! + Math.max(0, page[at + DATA_LENGTH]!);
@@ -523,24 +572,26 @@ export class ZnodeStore extends ZnodeRecords {
     const page = this.page(node);
     const at = this.at(node);
     const nameLength = page[at + NAME_LENGTH]!;
-    const size = nameLength + (data === null ? 0 : data.length);
+    const oldBytes = Math.max(0, page[at + DATA_LENGTH]!);
+    const newBytes = data === null ? 0 : data.length;
+    if (Math.max(oldBytes, newBytes) >= PIECE_BYTES) this.#pieces.resize(node, newBytes);
 
     // If the new size needs another size of cell, the name moves to a new cell.
-    let ref = page[at + CELL]!;
+    const size = nameLength + (newBytes % PIECE_BYTES);
+    const ref = page[at + CELL]!;
     if (!this.arena.fits(ref, size)) {
       const old = this.arena.slab(ref);
       const oldFrom = this.arena.offset(ref);
-      const moved = this.arena.allocate(size);
+      const moved = this.arena.allocate(size, node);
       old.copy(this.arena.slab(moved), this.arena.offset(moved), oldFrom, oldFrom + nameLength);
       this.arena.free(ref);
-      ref = moved;
-      page[at + CELL] = ref;
+      page[at + CELL] = moved;
     }
 
     const pathCrc = page[at + PATH_CRC]!;
-    if (data !== null) this.arena.slab(ref).set(data, this.arena.offset(ref) + nameLength);
-    this.#bytes += size - nameLength - Math.max(0, page[at + DATA_LENGTH]!);
-    page[at + DATA_LENGTH] = data === null ? -1 : data.length;
+    this.#bytes += newBytes - oldBytes;
+    page[at + DATA_LENGTH] = data === null ? -1 : newBytes;
+    if (data !== null) this.#storeData(node, data);
     page[at + CONTENT_CRC] = contentCrc === 0 ? this.#contentCrc(pathCrc, data) : contentCrc;
   }
 
@@ -551,10 +602,14 @@ export class ZnodeStore extends ZnodeRecords {
     return crc32Words(page, at, STAT_WORDS, page[at + CONTENT_CRC]!);
   }
 
+  #newArena(): Arena {
+    return new Arena((node, ref) => this.setWord(node as Znode, CELL, ref));
+  }
+
   #addRoot(): void {
     const root = this.take();
     assert(root === ROOT, "The root is the first znode that is stored.");
-    this.setWord(root, CELL, this.arena.allocate(0));
+    this.setWord(root, CELL, this.arena.allocate(0, root));
     this.setWord(root, ACL, -1); // The key of the open ACL.
     this.#count = 1;
   }
