@@ -85,7 +85,7 @@ class DiskScript {
         return { type: "disk.remove", id, area, file };
       case "truncate":
         if (extent !== undefined) files.set(file, { end: inside, size: null });
-        return { type: "disk.truncate", id, area, file, length: inside };
+        return { type: "disk.truncate", id, area, file, length: inside, padding: inside % 13 };
       case "rename":
         this.#file = random.pick(NAMES.filter((name) => name !== file));
         files.delete(file);

@@ -56,6 +56,17 @@ describe("a backup", () => {
     expect(told).toEqual([]);
   });
 
+  test("ends its logs with the zeros that other tools expect", async () => {
+    const server = StorageHarness.fresh();
+    const { pass, disk } = backupOf(server);
+
+    for (const zxid of [1, 2]) {
+      server.logDurably(zxid, zxid);
+      await pass();
+      expect(disk.files("log").get("log.1")!.subarray(-13).toString()).toBe("B".padEnd(13, "\0"));
+    }
+  });
+
   test("continues after a power failure at any moment", async () => {
     for (const seed of range(1, 25)) {
       const server = StorageHarness.fresh();

@@ -19,6 +19,7 @@ import {
 } from "../../server/persistence/file-names.ts";
 import {
   follows,
+  LOG_END_BYTES,
   LOG_HEADER_BYTES,
   logHeader,
   putRecord,
@@ -238,9 +239,7 @@ export class Backup {
 
     // An interrupted pass may have left a part of a record.
     if (end !== undefined && !end.exact) {
-      await completion((done) =>
-        this.#target.disk.truncate("log", copiedLog.name, end.length, done),
-      );
+      await completion((done) => this.#target.disk.truncateLog(copiedLog.name, end.length, done));
     }
 
     let lastCommon: LoggedEntry | null = null;
@@ -411,7 +410,8 @@ export class Backup {
     const log = isNewLog ? { name: logName(first.zxid), sourceName, length: 0 } : this.#openLog!;
 
     const bytes = encodeRecords(txns, { withLogHeader: isNewLog });
-    await write(this.#target.disk, "log", log.name, log.length, bytes);
+    const padded = Buffer.concat([bytes, Buffer.alloc(LOG_END_BYTES)]);
+    await write(this.#target.disk, "log", log.name, log.length, padded);
 
     log.length += bytes.length;
     this.#openLog = log;

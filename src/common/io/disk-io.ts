@@ -113,6 +113,8 @@ export type DiskEffect =
       readonly area: DiskArea;
       readonly file: string;
       readonly length: number;
+      /** The file is then extended by this many zeros. */
+      readonly padding?: number;
     };
 
 /** The host's answer to the `DiskEffect` with the same `id`. */

@@ -374,11 +374,15 @@ export class NodeDisk {
     return NOTHING;
   }
 
-  async #truncate(path: string, { area, length }: EffectOf<"disk.truncate">): Promise<Answer> {
+  async #truncate(
+    path: string,
+    { area, length, padding = 0 }: EffectOf<"disk.truncate">,
+  ): Promise<Answer> {
     // What is known about the end of the file will no longer be true, so it does not stay open.
     const { handle } = await this.#open(path, { writable: true });
     try {
       await handle.truncate(length);
+      if (padding > 0) await handle.truncate(length + padding);
       await handle.sync();
     } finally {
       await this.#closeFile(path);

@@ -11,6 +11,7 @@ import { assert } from "../../common/assert.ts";
 import type { DiskArea, DiskEffect, DiskInput, FileRequirement } from "../../common/io/disk-io.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { StoredFile } from "./file-names.ts";
+import { LOG_END_BYTES } from "./log/log-format.ts";
 import type { StorageFailure } from "./storage-facts.ts";
 
 /** Called when an operation has ended; with null if it has succeeded. */
@@ -183,9 +184,11 @@ export class DiskClient {
     this.#effects().push({ type: "disk.remove", id, area, file });
   }
 
-  truncate(area: DiskArea, file: string, length: number, done: Done): void {
+  /** Cuts a log after `length` bytes, and leaves the zeros that mark its end. */
+  truncateLog(file: string, length: number, done: Done): void {
+    const area = "log";
     const id = this.#register("truncate", area, file, length, done);
-    this.#effects().push({ type: "disk.truncate", id, area, file, length });
+    this.#effects().push({ type: "disk.truncate", id, area, file, length, padding: LOG_END_BYTES });
   }
 
   /** @returns the id for the operation's effect */

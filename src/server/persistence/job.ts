@@ -181,6 +181,6 @@ export function remove(disk: DiskClient, area: DiskArea, file: string): Job {
   return wait((resume) => disk.remove(area, file, resume));
 }
 
-export function truncate(disk: DiskClient, area: DiskArea, file: string, length: number): Job {
-  return wait((resume) => disk.truncate(area, file, length, resume));
+export function truncateLog(disk: DiskClient, file: string, length: number): Job {
+  return wait((resume) => disk.truncateLog(file, length, resume));
 }

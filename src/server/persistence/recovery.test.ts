@@ -83,12 +83,12 @@ describe("a start", () => {
     expect(again.treeState).toBe(server.treeState);
   });
 
-  test("removes the padding of all logs", () => {
+  test("leaves twelve zeros of the padding, which other tools expect", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 3);
     expect(server.disk.files("log").get("log.1")!.length).toBeGreaterThan(512);
     const again = server.restarted();
-    expect(again.disk.files("log").get("log.1")!.length).toBe(recordAt(4));
+    expect(again.disk.files("log").get("log.1")!.subarray(recordAt(4))).toEqual(Buffer.alloc(12));
     expect(again.loggedCodes).not.toContain("TORN_RECORD");
   });
 
@@ -155,7 +155,9 @@ describe("an incomplete record at the end is removed and reported:", () => {
       const server = broken((log) => log.fill(0, recordAt(5) + cut));
       expect(server.lastZxid).toBe(4);
       expect(server.treeState).toBe(treeAfter(txns(1, 2, 3, 4)));
-      expect(server.disk.files("log").get("log.1")!.length).toBe(recordAt(5));
+      expect(server.disk.files("log").get("log.1")!.subarray(recordAt(5))).toEqual(
+        Buffer.alloc(12),
+      );
       // A cut within the leading zeros of the checksum cannot be distinguished from padding.
       if (cut > 4) {
         expect(server.logMessages).toContainEqual(
@@ -169,7 +171,9 @@ describe("an incomplete record at the end is removed and reported:", () => {
         disk.put("log", "log.1", log.subarray(0, recordAt(5) + cut)),
       );
       expect(server.lastZxid).toBe(4);
-      expect(server.disk.files("log").get("log.1")!.length).toBe(recordAt(5));
+      expect(server.disk.files("log").get("log.1")!.subarray(recordAt(5))).toEqual(
+        Buffer.alloc(12),
+      );
     });
   }
 

@@ -60,7 +60,7 @@ import {
   remove,
   run,
   StorageError,
-  truncate,
+  truncateLog,
   until,
   write,
 } from "./job.ts";
@@ -604,7 +604,7 @@ export class Recovery {
 
   *#truncateLog(file: string, length: number): Job {
     const { disk, logger } = this.#options;
-    const failure = yield* failureOf(truncate(disk, "log", file, length));
+    const failure = yield* failureOf(truncateLog(disk, file, length));
     if (failure === null) return;
 
     // At a normal start, only padding or an unacknowledged partial write follows the last txn, and

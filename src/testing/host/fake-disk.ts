@@ -378,6 +378,7 @@ export class FakeDisk {
       case "disk.truncate": {
         const file = this.#fileFor(effect.area, effect.file);
         addChange(file, { type: "resize", length: effect.length });
+        addChange(file, { type: "resize", length: effect.length + (effect.padding ?? 0) });
         sync(file);
         this.changed?.(effect.area, effect.file);
         return {};

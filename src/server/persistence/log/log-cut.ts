@@ -10,7 +10,7 @@
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { logsOf, snapshotsOf } from "../file-names.ts";
-import { type Job, list, remove, truncate } from "../job.ts";
+import { type Job, list, remove, truncateLog } from "../job.ts";
 import { LogCursor } from "./log-cursor.ts";
 
 /** Removes the txns after `zxid` from the logs. */
@@ -26,7 +26,7 @@ export function* cutLogAfter(disk: DiskClient, zxid: Zxid): Job {
   if (lastKept === undefined) return;
 
   const length = yield* lengthUpTo(new LogCursor(disk, lastKept), zxid);
-  yield* truncate(disk, "log", lastKept.name, length);
+  yield* truncateLog(disk, lastKept.name, length);
 }
 
 /** Removes the snapshots that are named after a later txn than `zxid`. */

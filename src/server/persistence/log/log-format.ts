@@ -26,6 +26,12 @@ const PREVIOUS_AT = 8;
 /** Checksum and length, which precede the entry. */
 export const RECORD_HEAD_BYTES = 12;
 
+/**
+ * A finished log keeps this much of its padding. Apache ZooKeeper keeps all of it, so other tools
+ * expect to find the head of a record that is all zeros before the end of the file.
+ */
+export const LOG_END_BYTES = RECORD_HEAD_BYTES;
+
 /** The bytes that a record adds to its entry. */
 export const RECORD_OVERHEAD_BYTES = RECORD_HEAD_BYTES + 1;
 

@@ -119,11 +119,16 @@ describe("files", () => {
     expect(again.logNames()).toEqual(["log.1", "log.20", "log.3", "log.5"]);
   });
 
-  test("are truncated to their true length when the next one begins", () => {
+  test("keep only twelve zeros of their padding when the next one begins", () => {
     const server = StorageHarness.fresh();
     server.logDurably(1, 2);
     server.takeSnapshot();
-    expect(server.disk.files("log").get("log.1")!.length).toBe(16 + 2 * recordBytes);
+    expect(
+      server.disk
+        .files("log")
+        .get("log.1")!
+        .subarray(16 + 2 * recordBytes),
+    ).toEqual(Buffer.alloc(12));
   });
 
   test("are closed only after their last group was written, if a snapshot begins meanwhile", () => {

@@ -227,10 +227,10 @@ export class LogWriter {
     this.#file = null;
     if (this.#size <= length) return;
 
-    // The padding of the closed log is removed, so that readers and purges see its true size. The
+    // Most of the closed log's padding is removed, so that readers and purges see its size. The
     // log is valid with the padding too, so a failure is only logged.
     this.whenDurable(this.#lastWritten, () =>
-      disk.truncate("log", file, length, (failure) => {
+      disk.truncateLog(file, length, (failure) => {
         if (failure !== null && failure.code !== "ENOENT") {
           logger({ level: "warn", message: failure.message, data: { code: failure.code } });
         }
