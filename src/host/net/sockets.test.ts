@@ -98,6 +98,22 @@ test("a port between servers is open at each of its addresses until it is closed
   expect(await Promise.all(hosts.map(reached))).toEqual([false, false]);
 });
 
+test.for([
+  { hosts: ["192.0.2.1", "127.0.0.1"], outcome: "LISTENING" },
+  { hosts: ["127.0.0.1", "192.0.2.1"], outcome: "LISTENING" },
+  { hosts: ["192.0.2.1", "203.0.113.1"], outcome: "LISTEN_FAILED" },
+])("a port fails only if all its addresses are gone: $hosts", async ({ hosts, outcome }) => {
+  const [port] = await freePorts(1);
+  const { sockets: host, inputs, told } = sockets();
+
+  for (const address of hosts) {
+    host.listen({ type: "listen", port: "election", host: address, number: port! });
+  }
+
+  await expect.poll(() => told).toEqual([expect.stringContaining("is not open at 192.0.2.1")]);
+  await expect.poll(() => inputs.map(({ type }) => type)).toEqual([outcome]);
+});
+
 test("small messages to a peer that does not read do not occupy a whole slab each", async () => {
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();

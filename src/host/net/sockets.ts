@@ -25,6 +25,15 @@ import { RecordWriter } from "./tls-records.ts";
 import { HANDSHAKE_BEGUN, type OnAccepted, type Transports } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
+
+/** One address at which a port should be open. */
+interface OwnAddress {
+  readonly port: ListenPort;
+  readonly listener: Listener;
+
+  /** Whether it could not be opened. It is tried again for as long as the port has another one. */
+  hasFailed: boolean;
+}
 type ConnectEffect = Extract<Effect, { type: "socket.connect" }>;
 
 export interface SocketsOptions {
@@ -97,10 +106,7 @@ export class Sockets {
   readonly #ownAddresses = new Map<string, readonly string[]>();
 
   /** By port, host and number, because a port for other servers may have several addresses. */
-  readonly #listeners = new Map<
-    string,
-    { readonly port: ListenPort; readonly listener: Listener }
-  >();
+  readonly #listeners = new Map<string, OwnAddress>();
 
   // The listeners that all sockets share.
   readonly #onData: OnData;
@@ -147,7 +153,7 @@ export class Sockets {
       if (isWanted()) this.listen(effect, attempt + 1);
     };
     const failed = (error: NodeJS.ErrnoException): void => {
-      if (isWanted()) this.#listenFailed(effect, attempt, error, retry);
+      if (isWanted()) this.#listenFailed(effect, address, attempt, error, retry);
     };
 
     const listener = new Listener({
@@ -165,9 +171,13 @@ export class Sockets {
       failed,
     });
 
-    this.#listeners.get(key)?.listener.close();
-    this.#listeners.set(key, { port, listener });
+    const earlier = this.#listeners.get(key);
+    const address = { port, listener, hasFailed: attempt > 0 && earlier?.hasFailed === true };
+    earlier?.listener.close();
+    this.#listeners.set(key, address);
+
     listener.open().then(() => {
+      address.hasFailed = false;
       if (isWanted()) this.#listening(effect, listener);
     }, failed);
   }
@@ -206,6 +216,7 @@ export class Sockets {
   /** Tries again later if the problem may pass, and otherwise tells the server. */
   #listenFailed(
     { port, host, number }: ListenEffect,
+    address: OwnAddress,
     attempt: number,
     error: NodeJS.ErrnoException,
     retry: () => void,
@@ -230,9 +241,26 @@ export class Sockets {
 
     if (awaitsDns || awaitsFreePort) {
       setTimeout(retry, BIND_RETRY_MS).unref();
-    } else {
-      this.#deliver({ type: "LISTEN_FAILED", port, error: describe(error) });
+      return;
     }
+
+    // With multiAddress.enabled, one working address is enough.
+    const isNews = !address.hasFailed;
+    address.hasFailed = true;
+    const hasOther = [...this.#listeners.values()].some((it) => it.port === port && !it.hasFailed);
+    if (!hasOther) {
+      this.unlisten(port);
+      this.#deliver({ type: "LISTEN_FAILED", port, error: describe(error) });
+      return;
+    }
+
+    if (isNews) {
+      const message =
+        `The ${port} port ${number} is not open at ${host ?? "0.0.0.0"}: ${describe(error)}. ` +
+        "The server uses its other addresses, and tries this one again every second.";
+      logger({ level: "warn", message });
+    }
+    setTimeout(retry, BIND_RETRY_MS).unref();
   }
 
   /** Closes a port at all its addresses. Its connections stay open. */
