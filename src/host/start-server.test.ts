@@ -57,6 +57,7 @@ test.each<[string, object]>([
   ["dynamicConfigFile is only for a configFile", { dynamicConfigFile: "members" }],
   ['write zookeeper.snapCount without "zookeeper."', { "zookeeper.snapCount": 10 }],
   ["localSessionsEnabled has no effect", { localSessionsEnabled: true }],
+  ["ssl.keyStore.location is missing", { secureClientPort: 2281 }],
   ["expected at least 3", { "autopurge.snapRetainCount": 1 }],
 ])("settings that would not take effect are a ConfigError: %s", async (message, settings) => {
   const error = await errorOf({ settings: { ...standalone, ...settings } });

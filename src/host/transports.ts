@@ -8,6 +8,7 @@ import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Logger } from "../common/io/environment.ts";
 import type { ServerConfig } from "../server/config/config.ts";
 import { endpointsOf, type ServerSpec } from "../server/config/ensemble/server-address.ts";
+import { lacksKeyStore } from "../server/config/security/protection.ts";
 import { withLogins } from "./net/quorum-auth.ts";
 import { plain, type Transport, type Transports } from "./net/transport.ts";
 import { StartError } from "./start-error.ts";
@@ -58,9 +59,11 @@ export function transportsFor(
     });
   };
 
-  const client = clientPortUnification ? forClients("both", "clientPort") : plain;
+  const hasTls = !lacksKeyStore(config);
+  const client = clientPortUnification && hasTls ? forClients("both", "clientPort") : plain;
   const onlyTls = () => forClients("tls", "secureClientPort");
-  const secureClient = config.secureClientPort === null ? onDemand(onlyTls, logger) : onlyTls();
+  const secureClient =
+    config.secureClientPort !== null && hasTls ? onlyTls() : onDemand(onlyTls, logger);
 
   let quorum = plain;
   if (sslQuorum || portUnification) {

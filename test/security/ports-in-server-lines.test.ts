@@ -100,3 +100,15 @@ test.skipIf(!openssl)(
     expect(await answersPlainly(one.clientPort)).toBe(false);
   },
 );
+
+test("without a key store, a server warns, and serves only its plain port", async () => {
+  const [securePort] = await freePorts(1);
+  await using ensemble = await startEnsemble({
+    servers: 1,
+    settings: [`secureClientPort=${securePort}`, "client.portUnification=true"],
+  });
+
+  expect(await answersPlainly(ensemble.server(1).clientPort)).toBe(true);
+  await expect(askFourLetterWord(HOST, securePort!, "srvr")).rejects.toThrow(/refused/i);
+  expect(ensemble.logs).toContain(`the secureClientPort ${securePort} stays closed`);
+});

@@ -471,7 +471,6 @@ test.each([
 
 describe("incomplete protection prevents the start", () => {
   test.each([
-    ["secureClientPort=2281", "ssl.keyStore.location is missing"],
     [
       "sslQuorum=true\nssl.quorum.keyStore.location=k.pem",
       "ssl.quorum.trustStore.location is missing",
@@ -711,7 +710,6 @@ describe("a server line with a port for TLS", () => {
   });
 
   test.each([
-    [";2181;2281", "", "ssl.keyStore.location is missing"],
     [";2181;2281", `${KEY_STORE}secureClientPort=2282`, "the client address of server.1"],
     [";2181;2181", KEY_STORE, "different ports for plain and TLS clients"],
     [";;2888", KEY_STORE, "another port than server.1 uses for the quorum"],

@@ -41,6 +41,7 @@ import {
   checkClientTls,
   checkTransports,
   enforcedAuthSchemes,
+  lacksKeyStore,
 } from "./security/protection.ts";
 import { readSaslLogins, type SaslLogins } from "./security/sasl-logins.ts";
 import { entriesText, SETTINGS_PLACE, settingEntries } from "./setting-values.ts";
@@ -309,6 +310,9 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
   }
 
   if (standalone) dropProtectionBetweenServers(draft);
+  if (lacksKeyStore(settings) && !source.isFile) {
+    throw missing("ssl.keyStore.location", "a key store, because clients are to use TLS");
+  }
   checkTransports(settings, missing, warn);
   checkAuditClass(settings, draft.placeOf("audit.impl.class"));
   checkMetricsPorts(draft);
@@ -594,7 +598,7 @@ export function withServerId(parsed: ParsedConfig, serverId: number): ParsedConf
 
 /**
  * Takes the addresses for clients from this server's own line, as far as it has them.
- * @throws ConfigError if the settings contradict that line, or lack the key store for its TLS port
+ * @throws ConfigError if the settings contradict that line
  */
 function withClientAddresses(
   config: ServerConfig,
@@ -614,11 +618,7 @@ function withClientAddresses(
   // If the settings had asked for TLS too, it has been checked already.
   const isTlsNew = config.secureClientPort === null && !config.clientPortUnification;
   if (isTlsNew) {
-    checkClientTls(
-      result,
-      (key, expected) => new ConfigError({ file: config.source, line: null }, key, null, expected),
-      (sentence) => warnings.push(`${config.source}: ${sentence}`),
-    );
+    checkClientTls(result, (sentence) => warnings.push(`${config.source}: ${sentence}`));
   }
 
   return result;

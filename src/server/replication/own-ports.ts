@@ -16,6 +16,7 @@ import {
   endpointsOf,
   type ServerSpec,
 } from "../config/ensemble/server-address.ts";
+import { lacksKeyStore } from "../config/security/protection.ts";
 import type { EnsembleMembership } from "./membership/ensemble-membership.ts";
 import type { LearnerPort } from "./role-services.ts";
 
@@ -130,6 +131,7 @@ export class OwnPorts {
     this.#own = membership.current.servers.find(({ id }) => id === config.serverId) ?? this.#own;
     const own = this.#own;
 
+    if (port === "secureClient" && lacksKeyStore(config)) return [];
     if (port === "client" || port === "secureClient") {
       const at = this.#clientPorts.follow(own)[port];
       return at === null ? [] : [{ type: "listen", port, host: at.host, number: at.port }];

@@ -24,7 +24,7 @@ export function checkTransports(
   warn: (warning: string) => void,
 ): void {
   const { sslQuorum, portUnification, quorumTls } = settings;
-  checkClientTls(settings, missing, warn);
+  checkClientTls(settings, warn);
 
   if (sslQuorum || portUnification) {
     const why = sslQuorum ? "sslQuorum" : "portUnification";
@@ -46,19 +46,28 @@ export function checkTransports(
   }
 }
 
-/** @throws ConfigError if a port for clients with TLS has no certificate */
-export function checkClientTls(
-  settings: Pick<Settings, "secureClientPort" | "clientPortUnification" | "clientTls">,
-  missing: Missing,
-  warn: (warning: string) => void,
-): void {
+type ClientTlsSettings = Pick<Settings, "secureClientPort" | "clientPortUnification" | "clientTls">;
+
+/** Whether TLS for clients is asked for, but cannot be offered. Only the plain port is served. */
+export function lacksKeyStore(settings: ClientTlsSettings): boolean {
+  const wantsTls = settings.secureClientPort !== null || settings.clientPortUnification;
+  return wantsTls && settings.clientTls.keyStoreLocation === null;
+}
+
+/** Warns if clients with TLS would be refused. Apache ZooKeeper starts with such settings too. */
+export function checkClientTls(settings: ClientTlsSettings, warn: (warning: string) => void): void {
   const { secureClientPort, clientPortUnification, clientTls } = settings;
   if (secureClientPort === null && !clientPortUnification) return;
 
-  const why = secureClientPort === null ? "client.portUnification" : "secureClientPort";
-  if (clientTls.keyStoreLocation === null) {
-    throw missing("ssl.keyStore.location", `${KEY_STORE}, because ${why} is set`);
+  if (lacksKeyStore(settings)) {
+    const effect =
+      secureClientPort === null
+        ? "client.portUnification has no effect"
+        : `the secureClientPort ${secureClientPort} stays closed`;
+    warn(`${effect}, and no client can use TLS. Set ssl.keyStore.location to ${KEY_STORE}.`);
+    return;
   }
+
   if (clientTls.clientAuth !== "none" && clientTls.trustStoreLocation === null) {
     warn(
       "there is no ssl.trustStore.location, " +
