@@ -6,7 +6,7 @@ export interface MemoryUse {
 }
 
 /** The alerts in deploy/prometheus/alerts.yml fire at the same share. */
-const SCARCE_SHARE = 0.8;
+export const SCARCE_SHARE = 0.8;
 
 /** Whether so much is in use that the operator should act. */
 export function isScarce({ usedBytes, limitBytes }: MemoryUse): boolean {

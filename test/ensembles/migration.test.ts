@@ -2,6 +2,8 @@
  * An Apache ZooKeeper ensemble is replaced server by server under load, and back, as `zoetrope
  * check-migration` says.
  */
+
+import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
@@ -9,6 +11,7 @@ import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
 import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
 import { type ServerKind, zoetrope } from "../../harness/processes/launch.ts";
+import { connect } from "../../src/client/index.ts";
 
 const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
 const isInstalled = apacheClassPath !== null && kazooPython !== null;
@@ -66,3 +69,28 @@ test.skipIf(!isInstalled)(
     expect(told, ensemble.logs).toMatch(/^[1-9]\d\d+ writes, 0 missing, session kept$/);
   },
 );
+
+test("check-migration fails if the tree would be full, and names enough memory", async () => {
+  await using ensemble = await startEnsemble({ servers: 1 });
+  await using zk = connect(ensemble.addresses);
+  for (const name of "abc") await zk.create(`/${name}`, Buffer.alloc(1_000_000));
+
+  const file = join(ensemble.server(1).directory, "zoo.cfg");
+  const checkWith = (limitBytes: number) => {
+    appendFileSync(file, `\nzoetrope.treeMemory=${limitBytes}`);
+    return zoetrope("check-migration", file);
+  };
+
+  expect(await checkWith(10_000_000)).toMatchObject({
+    exitCode: 0,
+    output: expect.stringMatching(/takes 3 MiB.*at least 199 MiB/),
+  });
+  expect(await checkWith(3_500_000)).toMatchObject({
+    exitCode: 0,
+    output: expect.stringContaining("nearly full"),
+  });
+  expect(await checkWith(2_000_000)).toMatchObject({
+    exitCode: 1,
+    output: expect.stringContaining("refuse writes"),
+  });
+});

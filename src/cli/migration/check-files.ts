@@ -8,6 +8,7 @@ import { accessSync, constants, existsSync, readdirSync } from "node:fs";
 import { isIP } from "node:net";
 import { dirname } from "node:path";
 import { formatZxid } from "../../../spec/vocabulary.ts";
+import { isScarce, SCARCE_SHARE } from "../../common/memory-use.ts";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig, readText, startFailure } from "../../host/config/load-config.ts";
 import { checkDirectories } from "../../host/disk/directory-marks.ts";
@@ -17,13 +18,16 @@ import type { TlsPrefix } from "../../host/tls/certificate-stores.ts";
 import { hostMismatch } from "../../host/tls/host-names.ts";
 import { LiveContext } from "../../host/tls/live-context.ts";
 import { ConfigError, type ServerConfig } from "../../server/config/config.ts";
+import { processBytesFor } from "../../server/config/keys/limit-keys.ts";
 import { metricsPortsOf } from "../../server/config/metrics-ports.ts";
 import {
   explainFailure,
   refusalToRunStandalone,
   withRealPaths,
 } from "../../server/config/operator-advice.ts";
+import { lacksKeyStore } from "../../server/config/security/protection.ts";
 import { storageConfig } from "../../server/config/storage-config.ts";
+import type { Database } from "../../server/tree/database.ts";
 import { openDirectory } from "../backup/commands/places.ts";
 import { verdictWhileRunning } from "../backup/commands/running-server.ts";
 import { Refusal } from "../backup/refusal.ts";
@@ -40,11 +44,20 @@ export interface FilesCheck {
   readonly differs: string[];
   /** What would stop the start. */
   readonly stops: string[];
+  /** Why the server would start, but refuse to create znodes. */
+  readonly refuses: string[];
 }
 
 /** Checks a zoo.cfg and the files that it names. `flags` are arguments like `-DKEY=VALUE`. */
 export async function checkFiles(file: string, flags: readonly string[] = []): Promise<FilesCheck> {
-  const found: FilesCheck = { id: null, isEmpty: false, works: [], differs: [], stops: [] };
+  const found: FilesCheck = {
+    id: null,
+    isEmpty: false,
+    works: [],
+    differs: [],
+    stops: [],
+    refuses: [],
+  };
 
   // A failed check becomes a finding, so that one run shows the operator all problems.
   const attempt = async <T>(check: () => T | Promise<T>): Promise<T | null> => {
@@ -70,7 +83,7 @@ export async function checkFiles(file: string, flags: readonly string[] = []): P
   const { secureClientPort, clientPortUnification, sslQuorum, portUnification, adminEnabled } =
     config;
   const adminHasTls = adminEnabled && (config.adminForceHttps || config.adminPortUnification);
-  if (secureClientPort !== null || clientPortUnification) {
+  if ((secureClientPort !== null || clientPortUnification) && !lacksKeyStore(config)) {
     await attempt(() => readStores(config, "ssl.", found));
   }
   if (sslQuorum || portUnification || adminHasTls) {
@@ -127,7 +140,7 @@ function describe(config: ServerConfig): string[] {
 
   const ports: string[] = [];
   if (clientPort) ports.push(`port ${clientPort}`);
-  if (secureClientPort) ports.push(`port ${secureClientPort} with TLS`);
+  if (secureClientPort && !lacksKeyStore(config)) ports.push(`port ${secureClientPort} with TLS`);
   if (ports.length > 0) sentences.push(`Clients connect to ${ports.join(" and ")}.`);
 
   const { saslUsers, authProviders, enforcedAuthSchemes } = config;
@@ -243,7 +256,7 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     snap: nearestExisting(dirs.snap),
     log: nearestExisting(dirs.log),
   });
-  const { failure, reach, warnings } = await verdictWhileRunning(
+  const { failure, reach, warnings, database } = await verdictWhileRunning(
     open.directory,
     storageConfig(config),
   );
@@ -259,6 +272,27 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     found.works.push(
       `The data in ${config.dataDir} is complete, up to transaction ${formatZxid(reach)}.`,
     );
+  }
+  checkMemory(database, config.treeMemoryBytes, found);
+}
+
+/** Says how much memory the tree needs, and whether it has room to grow here. */
+function checkMemory(database: Database, limitBytes: number, found: FilesCheck): void {
+  const usedBytes = database.memoryBytes;
+  const inMiB = (bytes: number) => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+
+  const sentences =
+    `The tree has ${database.nodeCount} znodes, and takes ${inMiB(usedBytes)}. Its limit here is ` +
+    `${inMiB(limitBytes)} (zoetrope.treeMemory, by default derived from the memory of this ` +
+    "machine or container). For this tree and some room to grow, each server needs at least " +
+    `${inMiB(processBytesFor(usedBytes / SCARCE_SHARE))} of memory.`;
+
+  if (usedBytes >= limitBytes) {
+    found.refuses.push(`The tree is full, so creates would get BADARGUMENTS. ${sentences}`);
+  } else if (isScarce({ usedBytes, limitBytes })) {
+    found.differs.push(`The tree is nearly full. Apache ZooKeeper has no such limit. ${sentences}`);
+  } else {
+    found.works.push(sentences);
   }
 }
 

@@ -121,6 +121,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
   expect(await checkFiles(file)).toEqual({
     id: 2,
     isEmpty: true,
+    refuses: [],
     works: containing(
       "server 2 in the ensemble of the servers 1, 2, 3",
       "port 2181 and port 2281 with TLS",

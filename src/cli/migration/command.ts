@@ -16,8 +16,8 @@ import { type Member, type Software, survey } from "./survey.ts";
 const command = commandLine(
   "zoetrope check-migration",
   `With a zoo.cfg: reads its settings, key stores, JAAS file and data directory, and says what would
-  work, what would differ, and what would stop the start. Exit code 0: the server would start.
-  1: it would not.
+  work, what would differ, and what would stop the start. It loads the tree, and says how much memory
+  that needs. Exit code 0: the server would start. 1: it would not, or its tree would be full.
 
   With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope,
   one after the other, while clients work. Call it before each step and after the last one. It
@@ -69,16 +69,25 @@ export const checkMigrationCommand = runnable(
 );
 
 /** Prints the findings about one server's files, and returns the exit code. */
-function reportFiles({ works, differs, stops }: FilesCheck): number {
+function reportFiles({ works, differs, refuses, stops }: FilesCheck): number {
   say(
     ...section("Works:", works),
     ...section("Differs:", differs),
+    ...section("Needs more memory:", refuses),
     ...section("Stops the start:", stops),
   );
 
-  const wouldStart = stops.length === 0;
-  say(wouldStart ? "Zoetrope would start." : "Zoetrope would not start.");
-  return wouldStart ? 0 : 1;
+  if (stops.length > 0) {
+    say("Zoetrope would not start.");
+    return 1;
+  }
+  if (refuses.length > 0) {
+    say("Zoetrope would start, but refuse writes that add data.");
+    return 1;
+  }
+
+  say("Zoetrope would start.");
+  return 0;
 }
 
 function section(title: string, sentences: readonly string[]): string[] {
@@ -115,6 +124,8 @@ async function checkEnsemble(
   }
   if (files?.isEmpty)
     fileProblems.push(`The data directory that ${file} names has no snapshots or logs.`);
+
+  if (to === "Zoetrope") fileProblems.push(...(files?.refuses ?? []));
 
   // On the way back, differences do not matter: Apache's servers accept all settings that ours do,
   // and ignore the rest.
