@@ -113,24 +113,24 @@ export class Release {
   }
 
   /**
-   * Kills the server of a pod, and makes its starts fail, by overwriting a file of its volume.
-   * @returns a function that restores the file, and replaces the pod if it still exists
+   * Kills the server of a pod, and makes its starts fail, by overwriting files of its volume.
+   * @returns a function that restores the files, and replaces the pod if it still exists
    */
-  async break(number: number, name = "myid"): Promise<() => Promise<void>> {
+  async break(number: number, names = ["myid"]): Promise<() => Promise<void>> {
     const pod = `${this.name}-${number}`;
     const claim = await read(`api/v1/namespaces/default/persistentvolumeclaims/data-${pod}`);
     const volume = await read(`api/v1/persistentvolumes/${claim.spec.volumeName}`);
-    const file = `${volume.spec.local.path}/${name}`;
-    const content = readFileSync(file);
+    const files = names.map((name) => `${volume.spec.local.path}/${name}`);
+    const contents = new Map(files.map((file) => [file, readFileSync(file)]));
 
-    writeFileSync(file, "broken");
+    for (const file of files) writeFileSync(file, "broken");
     await this.exec(number, "kill -KILL -1").catch(() => "The container ends with its server.");
 
     const isDown = async () => !isReady(await read(`api/v1/namespaces/default/pods/${pod}`));
     await until(`${pod} is not ready`, isDown, PATIENCE);
 
     return async () => {
-      writeFileSync(file, content);
+      for (const [file, content] of contents) writeFileSync(file, content);
       await kubectl(`delete pod ${pod} --ignore-not-found --wait=false`);
     };
   }

@@ -53,8 +53,9 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
     await underLoad(release, "the advice of a crash-looping pod is followed", async () => {
       const healthy = await release.uidOf(2);
-      await release.break(0, "version-2/acceptedEpoch");
-      const log = await release.untilLogged(0, "diagnosticMode.pods={0}");
+      await release.break(0, ["version-2/acceptedEpoch", "version-2/acceptedEpoch.copy"]);
+      const log = await release.untilLogged(0, "zoetrope rejoin");
+      await release.untilLogged(0, "diagnosticMode.pods={0}");
       const [advice] = /zoetrope rejoin \S+\w/.exec(log) ?? assert.fail(log);
 
       await release.upgrade({ diagnosticMode: { pods: [0] } });
