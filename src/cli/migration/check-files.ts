@@ -288,7 +288,10 @@ function checkMemory(database: Database, limitBytes: number, found: FilesCheck):
     `${inMiB(processBytesFor(usedBytes / SCARCE_SHARE))} of memory.`;
 
   if (usedBytes >= limitBytes) {
-    found.refuses.push(`The tree is full, so creates would get BADARGUMENTS. ${sentences}`);
+    found.refuses.push(
+      `The tree is full, so creates would get BADARGUMENTS. ${sentences} ` +
+        "If zoo.cfg sets zoetrope.treeMemory, raise or remove that setting.",
+    );
   } else if (isScarce({ usedBytes, limitBytes })) {
     found.differs.push(`The tree is nearly full. Apache ZooKeeper has no such limit. ${sentences}`);
   } else {

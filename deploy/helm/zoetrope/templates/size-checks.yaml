@@ -30,7 +30,7 @@ Refuses a change of `servers` that could lose writes or the quorum. This file cr
     {{- fail (cat
       "The volumes of" $name "cannot be used with" (printf "servers=%d:" $servers)
       "that could lose writes. Keep" (eq $before "1" | ternary "servers=1," "servers=3, 5 or 7,")
-      "or copy the data to a new release." $help) }}
+      "or copy the data to a new release: see \"From a standalone server\" in deploy/README.md.") }}
   {{- end }}
 {{- end }}
 

@@ -32,7 +32,7 @@ import { NO_NODE, NODE_BYTES, type Znode } from "../../tree/store/znode-records.
 import type { ServingConfig } from "../base/serving-options.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
-import { Growth, type TreeBudget } from "./tree-budget.ts";
+import { Purpose, type TreeBudget } from "./tree-budget.ts";
 
 /** The opcodes that create a node. */
 export type CreateType =
@@ -117,7 +117,7 @@ export class PrepareChange {
   growthBytes = 0;
 
   /** Of all that the current request adds, the kind with the least right to the reserve. */
-  #growth: Growth = Growth.lock;
+  #purpose: Purpose = Purpose.lock;
 
   #sessionId = 0n as SessionId;
 
@@ -139,7 +139,7 @@ export class PrepareChange {
   /** To be called before each request. Its txn may be `spareBytes` longer than the request. */
   begin(spareBytes: number, op: number, sessionId: SessionId): void {
     this.#sessionId = sessionId;
-    this.#growth = Growth.lock;
+    this.#purpose = Purpose.lock;
     this.#isInMulti = op === OpCode.multi;
     this.growthBytes = 0;
     this.#spareBytes.left = spareBytes;
@@ -202,7 +202,9 @@ export class PrepareChange {
     this.exceededLimit =
       this.#limitAgainst(path, ephemeral ? sessionId : null) ??
       this.#budget.limitAgainstAcl(acl) ??
-      this.#grow(memoryOfNode(path, size) + this.#memoryOfNewAcl(acl), growthBy(op.flags, size));
+      this.#grow(memoryOfNode(path, size), purposeOf(op.flags, size)) ??
+      // Like a parent, an ACL can outlive the lock: other nodes may take it over.
+      this.#grow(this.#memoryOfNewAcl(acl), Purpose.parent);
     if (this.exceededLimit !== null) return ErrorCode.BADARGUMENTS;
 
     // All checks have passed, so the changes of the parent and of the node are recorded.
@@ -574,17 +576,17 @@ export class PrepareChange {
   /**
    * Counts the bytes that a change adds to the tree. Describes the limit that forbids it, if any.
    */
-  #grow(bytes: number, growth: Growth = Growth.data): string | null {
+  #grow(bytes: number, purpose: Purpose = Purpose.data): string | null {
     this.growthBytes += bytes;
-    if (bytes > 0 && growth < this.#growth) this.#growth = growth;
+    if (bytes > 0 && purpose < this.#purpose) this.#purpose = purpose;
 
-    return this.#isInMulti ? null : this.limitAgainstGrowth();
+    return this.#isInMulti || bytes <= 0 ? null : this.limitAgainstGrowth();
   }
 
   /** Describes the limit that forbids what the current request adds to the tree; otherwise null. */
   limitAgainstGrowth(): string | null {
     if (this.growthBytes <= 0) return null;
-    return this.#budget.limitAgainstGrowth(this.growthBytes, this.#growth, this.#sessionId);
+    return this.#budget.limitAgainstGrowth(this.growthBytes, this.#purpose, this.#sessionId);
   }
 
   /** A list counts when it is added, but not when it is dropped: other nodes may still have it. */
@@ -689,17 +691,17 @@ export class PrepareChange {
 }
 
 /** What a node with these CreateFlags and this much data may be for. */
-function growthBy(flags: number, dataLength: number): Growth {
+function purposeOf(flags: number, dataLength: number): Purpose {
   switch (flags) {
     case CreateFlags.ephemeral:
     case CreateFlags.ephemeralSequential:
-      return Growth.lock;
+      return Purpose.lock;
     case CreateFlags.container:
-      return dataLength === 0 ? Growth.lock : Growth.data;
+      return dataLength === 0 ? Purpose.container : Purpose.data;
     case CreateFlags.persistent:
-      return dataLength === 0 ? Growth.parent : Growth.data;
+      return dataLength === 0 ? Purpose.parent : Purpose.data;
     default:
-      return Growth.data;
+      return Purpose.data;
   }
 }
 

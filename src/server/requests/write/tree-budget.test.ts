@@ -6,7 +6,7 @@ import type { Acl } from "../../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { readMultiResponse } from "../../../common/protocol/multi.ts";
-import { CreateFlags, Perms } from "../../../common/protocol/opcodes.ts";
+import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import { ROOT } from "../../tree/store/znode-records.ts";
 
 const LIMIT_BYTES = 2 ** 20;
@@ -126,6 +126,10 @@ test("an empty tree has room, whatever the sizes of the nodes that it has had", 
 });
 
 const RESERVE_BYTES = 4 * 2 ** 20;
+const container = (path: string): op.RawRequest => [
+  OpCode.createContainer,
+  op.create(path, { flags: CreateFlags.container })[1],
+];
 const lock = (path: string) =>
   op.create(path, { flags: CreateFlags.ephemeralSequential, data: VALUE });
 
@@ -146,12 +150,36 @@ test.each<[string, (number: number) => op.RawRequest]>([
   ]);
 });
 
-test("empty nodes leave half of the reserve to the locks", () => {
+test.each([
+  ["nodes", op.create],
+  ["containers", container],
+])("empty %s leave room for locks", (_, create) => {
   const { server, client } = fullServer();
+  fill(client, (number) => create(`/${VALUE}${number}`));
+
+  expect((server.database.memoryBytes - LIMIT_BYTES) / RESERVE_BYTES).toBeCloseTo(0.5);
+  expect(client.one(...lock("/lock")).err).toBe(ErrorCode.OK);
+});
+
+test("empty persistent nodes leave room for the containers of locks", () => {
+  const { client } = fullServer();
   fill(client, (number) => op.create(`/${VALUE}${number}`));
 
-  expect(server.database.memoryBytes).toBeLessThan(LIMIT_BYTES + 0.51 * RESERVE_BYTES);
-  expect(client.one(...lock("/lock")).err).toBe(ErrorCode.OK);
+  expect(client.one(...container("/c")).err).toBe(ErrorCode.OK);
+});
+
+test("the ACLs of locks that other nodes take over stay within the reserve", () => {
+  const server = new StandaloneServer({ treeMemoryBytes: LIMIT_BYTES });
+  const client = server.connect();
+  fill(client, (number) => op.create(`/n${number}`, { data: "v" }));
+
+  for (let number = 0; number < 2000; number++) {
+    const acl = [...aclNumber(number), { perms: Perms.ALL, scheme: "digest", id: `a:${VALUE}` }];
+    client.one(...op.create("/lock", { flags: CreateFlags.ephemeral, acl }));
+    client.one(...op.setAcl(`/n${number}`, acl));
+    client.one(...op.remove("/lock"));
+  }
+  expect(server.database.memoryBytes).toBeLessThan(LIMIT_BYTES + RESERVE_BYTES);
 });
 
 test("the locks of many sessions use the reserve, and no more", () => {

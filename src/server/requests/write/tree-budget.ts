@@ -11,14 +11,23 @@ import type { BudgetSettings } from "../../config/settings.ts";
 import type { Database } from "../../tree/database.ts";
 
 /** What a write adds to the tree. A higher number has more right to the reserve. */
-export const Growth = {
+export const Purpose = {
   data: 0,
   /** An empty persistent node, which a lock may need as its parent. */
   parent: 1,
-  /** An ephemeral node, or an empty container. */
-  lock: 2,
+  /** An empty container. Curator must create such a parent again after each pause of a lock. */
+  container: 2,
+  /** An ephemeral node. */
+  lock: 3,
 } as const;
-export type Growth = (typeof Growth)[keyof typeof Growth];
+export type Purpose = (typeof Purpose)[keyof typeof Purpose];
+
+/** The reserve, as a share of the limit. */
+const RESERVE_SHARE = 1 / 4;
+
+/** The shares of the reserve for parents, and for the locks of one session. */
+const PARENTS_SHARE = 1 / 2;
+const SESSION_SHARE = 1 / 4;
 
 /** A write that adds more than this cannot use the reserve. */
 const MAX_LOCK_BYTES = 4096;
@@ -51,13 +60,13 @@ export class TreeBudget {
   }
 
   /** Describes the limit that forbids this session to add `bytes` now; null if it may. */
-  limitAgainstGrowth(bytes: number, growth: Growth, session: SessionId): string | null {
+  limitAgainstGrowth(bytes: number, purpose: Purpose, session: SessionId): string | null {
     const { treeMemoryBytes } = this.#config;
     const excessBytes = this.#database.memoryBytes + this.#pendingBytes() - treeMemoryBytes;
     if (excessBytes < 0) return null;
 
-    const mayUseReserve = growth !== Growth.data && bytes <= MAX_LOCK_BYTES;
-    if (mayUseReserve && this.#hasReserve(excessBytes, growth, session)) return null;
+    const mayUseReserve = purpose !== Purpose.data && bytes <= MAX_LOCK_BYTES;
+    if (mayUseReserve && this.#hasReserve(excessBytes, purpose, session)) return null;
 
     const reserve = mayUseReserve ? ", and the reserve for locks has no room for this write" : "";
     return (
@@ -66,15 +75,20 @@ export class TreeBudget {
     );
   }
 
-  /** Neither empty nodes nor the nodes of one session can take the whole reserve. */
-  #hasReserve(excessBytes: number, growth: Growth, session: SessionId): boolean {
+  /** Neither empty nodes nor the locks of one session can take the whole reserve. */
+  #hasReserve(excessBytes: number, purpose: Purpose, session: SessionId): boolean {
     const { owned } = this.#database;
-    const reserveBytes = Math.max(this.#config.treeMemoryBytes / 4, MIN_RESERVE_BYTES);
-    if (growth === Growth.parent) return excessBytes < reserveBytes / 2;
-    if (owned.countOf(session) * MAX_LOCK_BYTES >= reserveBytes / 4) return false;
+    const reserveBytes = Math.max(this.#config.treeMemoryBytes * RESERVE_SHARE, MIN_RESERVE_BYTES);
 
-    // A tree that was loaded can be far beyond the limit. The locks are not charged for more of that
-    // than they can have added.
+    if (purpose !== Purpose.lock && excessBytes < reserveBytes * PARENTS_SHARE) return true;
+    if (purpose === Purpose.parent) return false;
+
+    // Containers belong to nobody, so together they get the share of one session.
+    const held = purpose === Purpose.lock ? owned.countOf(session) : owned.containerCount;
+    if (held * MAX_LOCK_BYTES >= reserveBytes * SESSION_SHARE) return false;
+
+    // The locks are not charged for more of the excess than they can have added. That matters for a
+    // tree that was already far beyond the limit when it was loaded.
     const locks = owned.ephemeralCount + owned.containerCount;
     return Math.min(excessBytes, locks * MAX_LOCK_BYTES + this.#pendingBytes()) < reserveBytes;
   }
