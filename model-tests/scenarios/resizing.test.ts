@@ -1,6 +1,7 @@
 /**
- * The members are changed by restarts with another zoo.cfg, as an upgrade of the Helm chart does it:
- * surplus servers stop and new ones start at once, and the others restart from the last to the first.
+ * The members are changed by restarts with another zoo.cfg, as an upgrade of the Helm chart does
+ * it: surplus servers stop and new ones start at once, and the others restart from the last to the
+ * first.
  */
 import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";

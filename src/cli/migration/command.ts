@@ -16,8 +16,8 @@ import { type Member, type Software, survey } from "./survey.ts";
 const command = commandLine(
   "zoetrope check-migration",
   `With a zoo.cfg: reads its settings, key stores, JAAS file and data directory, and says what would
-  work, what would differ, and what would stop the start. It loads the tree, and says how much memory
-  that needs. Exit code 0: the server would start. 1: it would not, or its tree would be full.
+  work, what would differ, and what would stop the start. It loads the tree, and says how much
+  memory it needs. Exit code 0: the server would start. 1: it would not, or its tree would be full.
 
   With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope,
   one after the other, while clients work. Call it before each step and after the last one. It

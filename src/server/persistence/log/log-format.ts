@@ -30,7 +30,7 @@ export const RECORD_HEAD_BYTES = 12;
  * A finished log keeps this much of its padding. Apache ZooKeeper keeps all of it, so other tools
  * expect to find the head of a record that is all zeros before the end of the file.
  */
-export const LOG_END_BYTES = RECORD_HEAD_BYTES;
+export const LOG_END_BYTES = 12;
 
 /** The bytes that a record adds to its entry. */
 export const RECORD_OVERHEAD_BYTES = RECORD_HEAD_BYTES + 1;

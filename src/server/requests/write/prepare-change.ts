@@ -706,8 +706,8 @@ function purposeOf(flags: number, dataLength: number): Purpose {
 }
 
 /**
- * Whether the node's memory may have come from the reserve for locks. A multi that frees such memory
- * cannot spend it on other nodes, or it could move the reserve into the tree bit by bit.
+ * Whether the node's memory may have come from the reserve for locks. A multi that frees such
+ * memory cannot spend it on other nodes, or it could move the reserve into the tree bit by bit.
  */
 function mayUseReserve(node: ChangeRecord): boolean {
   return node.ephemeralOwner !== 0n;

@@ -32,7 +32,9 @@ const SESSION_SHARE = 1 / 4;
 /** A write that adds more than this cannot use the reserve. */
 const MAX_LOCK_BYTES = 4096;
 
-/** The last ordinary write can exceed the limit by a megabyte, which must not use up the reserve. */
+/**
+ * The last ordinary write can exceed the limit by a megabyte, which must not use up the reserve.
+ */
 const MIN_RESERVE_BYTES = 4 * 2 ** 20;
 
 export class TreeBudget {

@@ -10,8 +10,9 @@
  *     one class:  | a | b | c | d |   | e | f |       |
  *     b is freed: | a | f | c | d |   | e |           |
  *
- * All slabs have the same length, so the memory of a released one fits the next. Only a name of more
- * than 64 KiB needs a longer slab, which it has for itself; long data is split (data-pieces.ts).
+ * All slabs have the same length, so the memory of a released one fits the next. Only a name of
+ * more than 64 KiB needs a longer slab, which it has for itself; long data is split
+ * (data-pieces.ts).
  *
  * Because cells move, nobody may keep a view of a cell while the tree changes. Answers and
  * snapshots copy the bytes.

@@ -1,6 +1,7 @@
 /**
  * The memory for long data, which is stored in pieces of one size. If each long value had one block
- * of its own length, deletes would leave holes in the C library's heap that no longer value can use.
+ * of its own length, deletes would leave holes in the C library's heap that no longer value can
+ * use.
  */
 import { Arena } from "./arena.ts";
 import type { Znode } from "./znode-records.ts";

@@ -7,8 +7,8 @@
  * its place, so that a few remaining nodes do not hold on to the memory of many deleted ones.
  *
  * Records lie in pages (Int32Arrays) of 512, which are as long as the Arena's slabs, so that each
- * can reuse the other's memory. A record has 32 words of 32 bits, which is two cache lines. A 64-bit
- * value takes two words, the upper half first.
+ * can reuse the other's memory. A record has 32 words of 32 bits, which is two cache lines. A
+ * 64-bit value takes two words, the upper half first.
  *
  *     words    content
  *      0-14    the stat: czxid, mzxid, pzxid, ctime, mtime, three versions, ephemeral owner
