@@ -19,10 +19,10 @@ import { SnapshotParser } from "../src/server/persistence/snapshot/snapshot-read
 import { Database } from "../src/server/tree/database.ts";
 import { checkHistory } from "./checker/check-history.ts";
 import { checkRun, type Judgement } from "./checker/check-run.ts";
+import { requestOf, writeOf } from "./checker/replay/requests.ts";
+import { Fate } from "./checker/replay/timeline.ts";
 import { assertRobustVerdict } from "./checker/self-test/incomplete-records.ts";
 import { logOf } from "./checker/self-test/txns.ts";
-import { requestOf, writeOf } from "./checker/witness/requests.ts";
-import { Fate } from "./checker/witness/timeline.ts";
 import { run } from "./faults/run.ts";
 import { planRun, type RunPlan } from "./faults/tiers.ts";
 import { HISTORY_FILE, type Line } from "./history/format.ts";
@@ -157,9 +157,9 @@ describe("a run of real processes, its leader killed", () => {
   });
 
   test("has a backup that restores exactly what was acknowledged by a given second", async () => {
-    const { history, witness } = judge(original);
+    const { history, replay } = judge(original);
     const { operations, startedAt } = history;
-    const { timeline } = witness!;
+    const { timeline } = replay!;
 
     // The time is in the middle of the run, while clients write at full speed.
     const second = Math.floor((startedAt + history.endedAt / 2000) / 1000) * 1000;
@@ -210,18 +210,18 @@ describe("a run of real processes, its leader killed", () => {
 
   test("is rejected if no log contains an acknowledged write", () => {
     const path = copy("lost-write");
-    const { logs, witness } = judge(path);
-    const lost = witness!.log!.find(lastWrite(linesIn(path)).zxid);
+    const { logs, replay } = judge(path);
+    const lost = replay!.log!.find(lastWrite(linesIn(path)).zxid);
 
     for (const { server } of logs!) {
       rmSync(join(serverPath(path, server), "data"), { recursive: true });
     }
-    const kept = Array.from({ length: witness!.log!.count }, (_, row) => row).filter(
+    const kept = Array.from({ length: replay!.log!.count }, (_, row) => row).filter(
       (row) => row !== lost,
     );
     for (const { server } of logs!) {
       const log = join(serverPath(path, server), "log.100000001");
-      writeFileSync(log, logOf(kept.map((row) => witness!.log!.txn(row))));
+      writeFileSync(log, logOf(kept.map((row) => replay!.log!.txn(row))));
       writeFileSync(join(serverPath(path, server), "snapshot.0"), "");
     }
 

@@ -2,7 +2,7 @@
  * Decides whether a correct ZooKeeper service could have produced a history. Two independent
  * algorithms judge it:
  *
- * - The witness (`witness/`) takes the zxids in the answers as the order of the operations, and
+ * - The replay (`replay/`) takes the zxids in the answers as the order of the operations, and
  *   replays the operations in that order.
  * - The search (`search/`) ignores zxids, and searches for any legal order.
  *
@@ -17,21 +17,21 @@ import type { History } from "../history/history.ts";
 import { isOutOfBand, Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
 import { earlierZnodes, mayExplain } from "./earlier-znodes.ts";
-import { leftOutOf } from "./left-out.ts";
-import { guaranteeOf, isDocumented } from "./promises.ts";
-import { repliesOutOfOrder, writesAfterClose } from "./rules-of-one-client.ts";
+import { guaranteeOf, isDocumented } from "./findings/promises.ts";
+import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./findings/violation.ts";
+import { STALE_READ } from "./replay/real-time.ts";
+import { checkByReplay, type ReplayOptions, type ReplayVerdict } from "./replay/replay.ts";
+import { repliesOutOfOrder, writesAfterClose } from "./search/rules-of-one-client.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";
-import { doubtsAboutUnknowns } from "./unknowns.ts";
-import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./violation.ts";
-import { STALE_READ } from "./witness/real-time.ts";
-import { checkByWitness, type WitnessOptions, type WitnessVerdict } from "./witness/witness.ts";
+import { doubtsAboutUnknowns } from "./search/unknowns.ts";
+import { leftOutOf } from "./verdict/left-out.ts";
 
 /** "unknown": nothing wrong was found, but the evidence is not sufficient. */
 export type Result = "valid" | "violation" | "unknown";
 
-export interface CheckOptions extends WitnessOptions {
+export interface CheckOptions extends ReplayOptions {
   /** Runs only one of the algorithms. If answers have no zxids, that is always the search. */
-  readonly only?: "witness" | "search" | undefined;
+  readonly only?: "replay" | "search" | undefined;
 
   /** Whether it is known that the history's znodes did not exist before it. */
   readonly beginsEmpty?: boolean | undefined;
@@ -53,7 +53,7 @@ export interface Verdict {
   readonly verdict: Result;
 
   /**
-   * Violations found by both algorithms, the witness's first; limited to the first few per anomaly.
+   * Violations found by both algorithms, the replay's first; limited to the first few per anomaly.
    */
   readonly violations: readonly Violation[];
 
@@ -69,11 +69,11 @@ export interface Verdict {
   readonly remarks: readonly string[];
 
   /** null if only the other algorithm was requested. */
-  readonly witness: WitnessVerdict | null;
+  readonly replay: ReplayVerdict | null;
   readonly search: SearchVerdict | null;
 
   /** Duration of each algorithm in ms. */
-  readonly took: { readonly witness: number; readonly search: number };
+  readonly took: { readonly replay: number; readonly search: number };
 }
 
 /** Judges a history. Whether enough happened in it to prove anything is checked in `figures.ts`. */
@@ -92,7 +92,7 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
 
   // If it is not even certain who has sent what, no second round can help.
   if (guessedField !== null) {
-    const unjudged = { ...first, violations: [], witness: null, search: null };
+    const unjudged = { ...first, violations: [], replay: null, search: null };
     return withDoubt(unjudged, suspected, ...aboutField(guessedField));
   }
 
@@ -143,7 +143,7 @@ const FIELDS_FOR_LOGS = ["session", "xid", "conn"];
 
 /** Judges a history in which any znode may have changed unrecorded. No search can do that. */
 function judgeAmongStrangers(history: History, options: CheckOptions): Verdict {
-  const only = options.only === "search" ? "search" : "witness";
+  const only = options.only === "search" ? "search" : "replay";
   return judge(history, { ...options, only, lacks: "writes" }, null);
 }
 
@@ -173,61 +173,61 @@ function judge(
   const { logs, budgets = BUDGETS, progress = () => {} } = options;
 
   // The search can take hours, unless the load was written to suit it.
-  const asked = options.only ?? (options.hasProgram ? "witness" : undefined);
+  const asked = options.only ?? (options.hasProgram ? "replay" : undefined);
   const only = hasZxids(history) ? asked : "search";
 
-  // Without logs, the witness takes the effects of writes from their answers. Those of Keeper's
+  // Without logs, the replay takes the effects of writes from their answers. Those of Keeper's
   // writes do not say whether anything has changed.
   const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
   const lacks = hidesEffects ? "writes" : options.lacks;
 
   const startedAt = performance.now();
-  const witness = only === "search" ? null : checkByWitness(history, { ...options, lacks });
-  const witnessDoneAt = performance.now();
-  if (witness !== null) {
-    progress(`the witness is done after ${((witnessDoneAt - startedAt) / 1000).toFixed(1)} s`);
+  const replay = only === "search" ? null : checkByReplay(history, { ...options, lacks });
+  const replayDoneAt = performance.now();
+  if (replay !== null) {
+    progress(`the replay is done after ${((replayDoneAt - startedAt) / 1000).toFixed(1)} s`);
   }
 
-  // With logs, the witness knows where each lost write took effect, and so ties all znodes
+  // With logs, the replay knows where each lost write took effect, and so ties all znodes
   // together. If a violation is certain already, the search gets no time for difficult partitions.
-  const isViolated = witness?.violations.some(isDocumented) ?? false;
+  const isViolated = replay?.violations.some(isDocumented) ?? false;
   const searchOptions = {
     budgets: isViolated ? budgets.slice(0, 1) : budgets,
     progress,
-    merges: witness === null || logs === null,
-    triesZxids: witness !== null && logs === null && !isViolated,
+    merges: replay === null || logs === null,
+    triesZxids: replay !== null && logs === null && !isViolated,
     earlier: earlier ?? new Set<string>(),
   };
   const search =
-    only === "witness" || earlier === null ? null : checkBySearch(history, searchOptions);
+    only === "replay" || earlier === null ? null : checkBySearch(history, searchOptions);
 
   const describe = options.diagnoses === false ? undiagnosed : diagnose;
   const ofSearch = search?.stuck ? [describe(history, search.stuck)] : [];
   const ofAnswers = [
-    ...(witness?.violations ?? repliesOutOfOrder(history)),
-    ...(witness?.violations.length || logs !== null ? [] : writesAfterClose(history)),
+    ...(replay?.violations ?? repliesOutOfOrder(history)),
+    ...(replay?.violations.length || logs !== null ? [] : writesAfterClose(history)),
   ];
   const violations = mergeViolations(ofAnswers, ofSearch, { hasLogs: logs !== null });
 
   const ignoresZxids = options.only === "search";
   const leftOut = leftOutOf(history, {
-    witness,
+    replay,
     search,
     hasLogs: logs !== null,
     ignoresZxids,
     earlier,
   });
-  const doubts = [...(witness?.doubts ?? []), ...leftOut.doubts];
+  const doubts = [...(replay?.doubts ?? []), ...leftOut.doubts];
   if (search?.result === "valid" && searchOptions.merges && violations.length === 0) {
     doubts.push(...doubtsAboutUnknowns(history, searchOptions));
   }
   const searchDoneAt = performance.now();
 
-  // With complete logs the witness decides every case, so the search must not find more.
+  // With complete logs the replay decides every case, so the search must not find more.
   const checkersDisagree =
     logs !== null &&
-    witness?.log?.gaps.length === 0 &&
-    witness?.violations.length === 0 &&
+    replay?.log?.gaps.length === 0 &&
+    replay?.violations.length === 0 &&
     search?.result === "invalid";
   if (checkersDisagree) {
     const summary =
@@ -241,53 +241,53 @@ function judge(
     violations,
     doubts,
     caveats: leftOut.caveats,
-    remarks: [...(logs ?? []).flatMap(({ damage }) => damage), ...(witness?.log?.bridges ?? [])],
-    witness,
+    remarks: [...(logs ?? []).flatMap(({ damage }) => damage), ...(replay?.log?.bridges ?? [])],
+    replay,
     search,
-    took: { witness: witnessDoneAt - startedAt, search: searchDoneAt - witnessDoneAt },
+    took: { replay: replayDoneAt - startedAt, search: searchDoneAt - replayDoneAt },
   };
 }
 
-/** The witness's rules that compare an answer with the tree, and do not know why they differ. */
+/** The replay's rules that compare an answer with the tree, and do not know why they differ. */
 const RULES_OF_VALUES = ["4 replay", "5 reads"];
 
-/** Lists the witness's violations, and those of the search that the witness has not reported. */
+/** Lists the replay's violations, and those of the search that the replay has not reported. */
 function mergeViolations(
-  ofWitness: readonly Violation[],
+  ofReplay: readonly Violation[],
   ofSearch: readonly Violation[],
   { hasLogs }: { readonly hasLogs: boolean },
 ): Violation[] {
   const [found] = ofSearch;
-  if (found === undefined) return [...ofWitness];
+  if (found === undefined) return [...ofReplay];
 
-  // The witness's report of a stale sync is preferred, because only the witness can tell whether
+  // The replay's report of a stale sync is preferred, because only the replay can tell whether
   // the leader had been replaced.
-  const hasStaleSync = ofWitness.some(({ anomaly }) => anomaly.startsWith(STALE_READ));
+  const hasStaleSync = ofReplay.some(({ anomaly }) => anomaly.startsWith(STALE_READ));
   const properties = [found.property, ...(found.alternatives ?? [])];
-  if (hasStaleSync && properties.includes("C8 sync")) return [...ofWitness];
+  if (hasStaleSync && properties.includes("C8 sync")) return [...ofReplay];
 
-  const same = ofWitness.filter((known) => isDocumented(known) && known.ops[0] === found.ops[0]);
-  if (same.length === 0) return [...ofWitness, found];
+  const same = ofReplay.filter((known) => isDocumented(known) && known.ops[0] === found.ops[0]);
+  if (same.length === 0) return [...ofReplay, found];
 
-  // Both have found one fault. With logs, the witness knows all about it.
+  // Both have found one fault. With logs, the replay knows all about it.
   const isNamedOtherwise = same.every(
     ({ property }) => guaranteeOf(property) !== guaranteeOf(found.property),
   );
-  if (hasLogs || !isNamedOtherwise || found.expected === undefined) return [...ofWitness];
+  if (hasLogs || !isNamedOtherwise || found.expected === undefined) return [...ofReplay];
 
-  // Zxids in a wrong order prove the witness's violation, but the values may show another one.
+  // Zxids in a wrong order prove the replay's violation, but the values may show another one.
   if (same.some(({ rule }) => !RULES_OF_VALUES.includes(rule))) {
     const isExplained = same.some(({ property }) => properties.includes(property));
     const isAnother = !isExplained || found.property === "C2 FIFO client order";
-    return isAnother ? [...ofWitness, { ...found, alternatives: [] }] : [...ofWitness];
+    return isAnother ? [...ofReplay, { ...found, alternatives: [] }] : [...ofReplay];
   }
 
-  // The witness only sees that a value is wrong. The diagnosis knows what else would explain it.
+  // The replay only sees that a value is wrong. The diagnosis knows what else would explain it.
   if (same[0]!.rule === "5 reads") {
-    return [...ofWitness, { ...found, rule: "diagnosis", zxid: same[0]!.zxid }];
+    return [...ofReplay, { ...found, rule: "diagnosis", zxid: same[0]!.zxid }];
   }
   const withAlternatives = { ...same[0]!, alternatives: properties };
-  return ofWitness.map((known) => (known === same[0] ? withAlternatives : known));
+  return ofReplay.map((known) => (known === same[0] ? withAlternatives : known));
 }
 
 /** Whether every successful answer has a zxid. Most client libraries do not expose it. */

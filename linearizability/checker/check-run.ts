@@ -11,13 +11,13 @@ import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
-import { type Experience, experienceOf } from "./experience.ts";
-import { doubtsOf, type Figures, figuresOf } from "./figures.ts";
-import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./other-evidence.ts";
-import { isDocumented } from "./promises.ts";
-import type { Doubt } from "./violation.ts";
-import { causesFirst, isRecordBroken } from "./violation.ts";
-import { readServerLogs, type ServerLog } from "./witness/server-log.ts";
+import { isDocumented } from "./findings/promises.ts";
+import type { Doubt } from "./findings/violation.ts";
+import { causesFirst, isRecordBroken } from "./findings/violation.ts";
+import { readServerLogs, type ServerLog } from "./replay/server-log.ts";
+import { type Experience, experienceOf } from "./run/experience.ts";
+import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
+import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
 export const EXIT_CODES: Readonly<Record<Result, number>> = { valid: 0, violation: 1, unknown: 2 };
@@ -133,7 +133,7 @@ export function checkRecorded(
   const checkersDisagree =
     doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
 
-  const timeline = checked.witness?.timeline ?? null;
+  const timeline = checked.replay?.timeline ?? null;
 
   return {
     ...checked,
@@ -160,9 +160,9 @@ const NOT_CHECKED: Verdict = {
   doubts: [],
   caveats: [],
   remarks: [],
-  witness: null,
+  replay: null,
   search: null,
-  took: { witness: 0, search: 0 },
+  took: { replay: 0, search: 0 },
 };
 
 /**

@@ -5,9 +5,9 @@
 import { PROTECTED, parentOf } from "../../spec/models/znode-tree.ts";
 import type { History } from "../history/history.ts";
 import { isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
-import type { Violation } from "./violation.ts";
-import { type Effect, effectsOf, withoutNumber } from "./witness/effects.ts";
-import { childOf } from "./witness/keeper.ts";
+import type { Violation } from "./findings/violation.ts";
+import { type Effect, effectsOf, withoutNumber } from "./replay/effects.ts";
+import { childOf } from "./replay/keeper.ts";
 
 /** Errors that show that the znode of the request exists. */
 const ERRORS_OF_EXISTING = new Set(["NODEEXISTS", "BADVERSION", "NOTEMPTY", "NOAUTH"]);

@@ -2,10 +2,10 @@
 import { readHistoryLines } from "../history/read-history.ts";
 import { bareManifest, openRun } from "../history/run-folder.ts";
 import { checkRecorded, checkRun } from "./check-run.ts";
-import { type Summary, summaryOf } from "./summary.ts";
+import { type Summary, summaryOf } from "./verdict/summary.ts";
 
 export { HistoryError } from "../history/history-error.ts";
-export type { Summary } from "./summary.ts";
+export type { Summary } from "./verdict/summary.ts";
 
 /**
  * Judges a history as `npm run check:linearizability` does, but prints nothing and writes no

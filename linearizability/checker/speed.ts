@@ -1,6 +1,6 @@
 /**
  * `npm run check:linearizability -- --speed`: measures both algorithms on generated legal runs. The
- * witness (A), which replays in zxid order, gets a million operations; the search (B) gets 50,000
+ * replay (A), which replays in zxid order, gets a million operations; the search (B) gets 50,000
  * operations on 250 znodes.
  */
 
@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
 import { readHistoryFile } from "../history/read-history.ts";
+import { checkByReplay } from "./replay/replay.ts";
+import { readServerLogs } from "./replay/server-log.ts";
 import { checkBySearch } from "./search/search.ts";
-import { readServerLogs } from "./witness/server-log.ts";
-import { checkByWitness } from "./witness/witness.ts";
 
 const SERVERS = [1, 2, 3];
 
@@ -24,11 +24,11 @@ export function measureSpeed(print: (line: string) => void): number {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-speed-"));
   try {
     print("making a legal run of 1,000,000 operations, and one of 50,000 over 250 znodes …");
-    const witnessRun = join(folder, "a");
+    const replayRun = join(folder, "a");
     const searchRun = join(folder, "b");
     const made = execaSync(
       process.execPath,
-      ["--max-old-space-size=6000", GENERATOR_PROGRAM, witnessRun, searchRun],
+      ["--max-old-space-size=6000", GENERATOR_PROGRAM, replayRun, searchRun],
       {
         stdio: "inherit",
         reject: false,
@@ -36,20 +36,20 @@ export function measureSpeed(print: (line: string) => void): number {
     );
     if (made.failed) return 2;
 
-    const isWitnessValid = measureWitness(witnessRun, print);
+    const isReplayValid = measureReplay(replayRun, print);
     const isSearchValid = measureSearch(searchRun, print);
-    return isWitnessValid && isSearchValid ? 0 : 2;
+    return isReplayValid && isSearchValid ? 0 : 2;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function measureWitness(folder: string, print: (line: string) => void): boolean {
+function measureReplay(folder: string, print: (line: string) => void): boolean {
   const clock = startClock();
   const history = readHistoryFile(join(folder, "history.jsonl"));
   const logs = SERVERS.flatMap((id) => readServerLogs(id, join(folder, "servers", String(id))));
   const read = clock();
-  const { violations, log } = checkByWitness(history, { logs, tickTimeMs: 1000 });
+  const { violations, log } = checkByReplay(history, { logs, tickTimeMs: 1000 });
   const done = clock();
 
   const resident = (process.resourceUsage().maxRSS / 1024).toFixed(0);

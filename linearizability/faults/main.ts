@@ -9,7 +9,7 @@ import { quoted } from "../../harness/processes/shell.ts";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { compare } from "../availability/compare.ts";
-import { describeFigures, doubtsOf, figuresOf } from "../checker/figures.ts";
+import { describeFigures, doubtsOf, figuresOf } from "../checker/run/figures.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { openRun } from "../history/run-folder.ts";

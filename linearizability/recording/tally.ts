@@ -1,7 +1,7 @@
 /**
  * Running figures of a run that is still going on: its throughput, its leader changes, and whether
  * it has been free of faults. They serve the progress line, and decide whether workloads need more
- * clients. The final figures are computed by the checker (../checker/figures.ts).
+ * clients. The final figures are computed by the checker (../checker/run/figures.ts).
  */
 import type { Line } from "../history/format.ts";
 

@@ -5,7 +5,7 @@ import * as S from "effect/Schema";
 import { htmlDocument, Section, Table } from "../../harness/pages/document.tsx";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
-import { counted } from "../checker/describe.ts";
+import { counted } from "../checker/findings/describe.ts";
 import { HISTORY_FILE, REPORT_FOLDER } from "../history/format.ts";
 import { reportPath, runsUnder } from "../history/run-folder.ts";
 import { JSON_FILE, PAGE_FILE } from "./index.ts";

@@ -8,8 +8,8 @@ import { barX, binX, line, type Markish, rectX, rectY, text } from "@observableh
 import { range } from "d3-array";
 import { Figure, Legend, Section } from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
-import { type FaultPeriod, faultPeriodsOf } from "../checker/fault-free-periods.ts";
-import { BUCKET_US } from "../checker/figures.ts";
+import { type FaultPeriod, faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
+import { BUCKET_US } from "../checker/run/figures.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
 import { type LeaderTerm, leaderTermsOf } from "./lanes.ts";

@@ -7,12 +7,12 @@
 
 import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Judgement } from "../checker/check-run.ts";
-import { describeAnswer, describeRequest } from "../checker/describe.ts";
-import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
-import { foldViolations, type ViolationGroup } from "../checker/folding.ts";
-import { describeAlternatives, titleOf } from "../checker/promises.ts";
+import { describeAnswer, describeRequest } from "../checker/findings/describe.ts";
+import { describeAlternatives, titleOf } from "../checker/findings/promises.ts";
+import { isOfSearch, type Violation } from "../checker/findings/violation.ts";
+import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { checkBySearch } from "../checker/search/search.ts";
-import { isOfSearch, type Violation } from "../checker/violation.ts";
+import { foldViolations, type ViolationGroup } from "../checker/verdict/folding.ts";
 import { serverFolder, type WatchEvent } from "../history/format.ts";
 import type { History, WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
@@ -108,10 +108,10 @@ function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation
 
 /** Of the first violations of this kind, the one with the shortest proof. */
 function bestExample(
-  { history, witness, manifest }: Judgement,
+  { history, replay, manifest }: Judgement,
   { first, alike }: ViolationGroup,
 ): Pick<Explanation, "violation" | "minimal"> {
-  const options = { ...manifest, only: witness === null ? "search" : undefined } as const;
+  const options = { ...manifest, only: replay === null ? "search" : undefined } as const;
   const sizeOf = ({ proof }: Minimal) => proof?.ops.length ?? Number.POSITIVE_INFINITY;
   return [first, ...alike]
     .slice(0, MAX_TRIED)
@@ -140,14 +140,14 @@ function nearMinimal(
  * zxids.
  */
 function orderOf(
-  { history, witness }: Judgement,
+  { history, replay }: Judgement,
   { proof, ops }: Minimal,
   violation: Violation,
 ): Placed[] {
   const { operations } = history;
   const culprit = violation.ops[0] ?? -1;
   const placeOf = (i: number): number =>
-    witness === null ? operations.zxid[i]! : witness.timeline.orderedAt[i]!;
+    replay === null ? operations.zxid[i]! : replay.timeline.orderedAt[i]!;
 
   const stuck =
     proof?.ops.length === ops.length ? checkBySearch(historyOf(proof.lines)).stuck : null;

@@ -1,10 +1,10 @@
 /** The parts of a report's page that list violations briefly. A click opens each of them. */
 import { Section } from "../../harness/pages/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
-import { describeOp } from "../checker/describe.ts";
-import { foldsOf, foldViolations, type ViolationGroup } from "../checker/folding.ts";
-import { titleOf } from "../checker/promises.ts";
-import type { Violation } from "../checker/violation.ts";
+import { describeOp } from "../checker/findings/describe.ts";
+import { titleOf } from "../checker/findings/promises.ts";
+import type { Violation } from "../checker/findings/violation.ts";
+import { foldsOf, foldViolations, type ViolationGroup } from "../checker/verdict/folding.ts";
 import type { Explanation } from "./explain.ts";
 import type { ChartsOf } from "./replay-page.ts";
 

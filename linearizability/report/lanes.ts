@@ -5,8 +5,8 @@
  */
 
 import type { Judgement } from "../checker/check-run.ts";
-import { describeAnswer, describeRequest } from "../checker/describe.ts";
-import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
+import { describeAnswer, describeRequest } from "../checker/findings/describe.ts";
+import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import type { History } from "../history/history.ts";
 import { isWrite } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";
@@ -66,7 +66,7 @@ export interface LanesData {
 
 /** Builds the data for a run. The view opens at the first violation, or else at the first fault. */
 export function lanesOf(
-  { history, witness }: Judgement,
+  { history, replay }: Judgement,
   explanations: readonly Explanation[],
 ): LanesData {
   const { operations, endedAt } = history;
@@ -107,8 +107,8 @@ export function lanesOf(
   // An event is linked to its cause by the zxid.
   const writers = new Map<number, number>();
   for (const i of drawn) {
-    if (witness !== null && witness.timeline.orderedAt[i]! > 0 && isWrite(operations.op[i]!)) {
-      writers.set(witness.timeline.orderedAt[i]!, i);
+    if (replay !== null && replay.timeline.orderedAt[i]! > 0 && isWrite(operations.op[i]!)) {
+      writers.set(replay.timeline.orderedAt[i]!, i);
     }
   }
 

@@ -2,11 +2,11 @@
 import { expect, test } from "vitest";
 import { makeZxid } from "../../spec/vocabulary.ts";
 import { checkHistory } from "../checker/check-history.ts";
-import { describeOp } from "../checker/describe.ts";
+import { describeOp } from "../checker/findings/describe.ts";
+import type { Violation } from "../checker/findings/violation.ts";
 import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import { play } from "../checker/self-test/script.ts";
-import type { Violation } from "../checker/violation.ts";
 import type { Line } from "../history/format.ts";
 import { historyOf } from "../history/read-history.ts";
 import { minimise } from "./minimise.ts";

@@ -7,8 +7,8 @@
 import { cpuTimeMs } from "../../harness/cpu-time.ts";
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
+import { isOfSearch, type Violation } from "../checker/findings/violation.ts";
 import { createsEphemeral } from "../checker/search/entries.ts";
-import { isOfSearch, type Violation } from "../checker/violation.ts";
 import type { History } from "../history/history.ts";
 import { isSubtreeRead, isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";

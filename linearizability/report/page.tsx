@@ -6,10 +6,15 @@
 import { range, rollup, sum } from "d3-array";
 import { Section, Table } from "../../harness/pages/document.tsx";
 import type { Judgement } from "../checker/check-run.ts";
-import { counted, describeAnswer, describeRequest } from "../checker/describe.ts";
-import { faultPeriodsOf } from "../checker/fault-free-periods.ts";
-import { describeAlternatives, MODEL, MODEL_IN_WORDS, titleOf } from "../checker/promises.ts";
-import { describeLeftOut, guaranteesOf } from "../checker/results.ts";
+import { counted, describeAnswer, describeRequest } from "../checker/findings/describe.ts";
+import {
+  describeAlternatives,
+  MODEL,
+  MODEL_IN_WORDS,
+  titleOf,
+} from "../checker/findings/promises.ts";
+import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
+import { describeLeftOut, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";

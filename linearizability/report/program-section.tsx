@@ -1,7 +1,7 @@
 /** The section of a report's page that tells a program's author what the program went through. */
 
 import { Section, Table } from "../../harness/pages/document.tsx";
-import { describeExperience, type Experience } from "../checker/experience.ts";
+import { describeExperience, type Experience } from "../checker/run/experience.ts";
 import { formatCount, formatTime } from "./numbers.ts";
 
 /** The page lists at most this many incidents, and at most this much of a request. */

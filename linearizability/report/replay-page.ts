@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import type { Judgement } from "../checker/check-run.ts";
-import type { Violation } from "../checker/violation.ts";
+import type { Violation } from "../checker/findings/violation.ts";
 
 const REPLAY_FILE = "charts.html";
 
@@ -63,7 +63,7 @@ interface Moment {
 }
 
 /** null if the record has no time for the violation. */
-function momentOf({ history, witness }: Judgement, violation: Violation): Moment | null {
+function momentOf({ history, replay }: Judgement, violation: Violation): Moment | null {
   const { operations, connections, events, digests, servers, phases, startedAt } = history;
   const { ops, line, zxid, crashedServer, rule } = violation;
   if (startedAt === 0) return null;
@@ -83,7 +83,7 @@ function momentOf({ history, witness }: Judgement, violation: Violation): Moment
   }
 
   // A violation in the logs has the time at which the leader made its txn.
-  const log = witness?.log;
+  const log = replay?.log;
   if (log?.orphans.has(zxid)) return { atMs: log.orphan(zxid).time, server: 0 };
   if (log && log.find(zxid) >= 0) return { atMs: log.txn(log.find(zxid)).time, server: 0 };
 

@@ -4,7 +4,7 @@
  */
 
 import type { Judgement } from "../checker/check-run.ts";
-import { describeAnswer, describeOp, describeRequest } from "../checker/describe.ts";
+import { describeAnswer, describeOp, describeRequest } from "../checker/findings/describe.ts";
 import { isMadeUp } from "../history/omitted-fields.ts";
 import { Outcome } from "../history/operations.ts";
 import { type Explanation, hex } from "./explain.ts";

@@ -8,9 +8,9 @@
 import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
+import { causesFirst } from "../../linearizability/checker/findings/violation.ts";
+import { serverLogOf } from "../../linearizability/checker/replay/server-log.ts";
 import { logOf } from "../../linearizability/checker/self-test/txns.ts";
-import { causesFirst } from "../../linearizability/checker/violation.ts";
-import { serverLogOf } from "../../linearizability/checker/witness/server-log.ts";
 import { runPhases } from "../../linearizability/faults/phases.ts";
 import { historyOf } from "../../linearizability/history/read-history.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";

@@ -18,7 +18,7 @@ import { quoted } from "../../harness/processes/shell.ts";
 import { inSession } from "../../harness/processes/survey.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
-import { programOf } from "../../linearizability/checker/other-evidence.ts";
+import { programOf } from "../../linearizability/checker/run/other-evidence.ts";
 import { assertRobustVerdict } from "../../linearizability/checker/self-test/incomplete-records.ts";
 import { OPS } from "../../linearizability/history/operations.ts";
 import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";

@@ -5,11 +5,11 @@
  */
 import type { History } from "../../history/history.ts";
 import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { describeAnswer, quote } from "../describe.ts";
+import { describeAnswer, quote } from "../findings/describe.ts";
+import { type Effect, effectsOf, withoutNumber } from "../replay/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import { type Partition, parentOf } from "../search/partitions.ts";
 import { ZnodeModel } from "../search/znode-model.ts";
-import { type Effect, effectsOf, withoutNumber } from "../witness/effects.ts";
 import type { Legal } from "./variant.ts";
 
 export interface Evidence {
@@ -247,8 +247,8 @@ function reasonOf(
 
   // The missed write, the other parts of its multi, and all that has followed it.
   const later = writes.slice(writes.findIndex(({ op }) => op === missed.op));
-  const seenBy = (isWitness: (i: number) => boolean): Reason | null => {
-    const reads = ops.filter((i) => isRead(operations.op[i]!) && i !== culprit && isWitness(i));
+  const seenBy = (isReplay: (i: number) => boolean): Reason | null => {
+    const reads = ops.filter((i) => isRead(operations.op[i]!) && i !== culprit && isReplay(i));
     for (const read of reads.slice(-MAX_EARLIER_READS).reverse()) {
       const write = writes.findLast((effect) => shows(operations, read, effect));
       if (write !== undefined && later.includes(write)) return { kind: "seen", read, write };

@@ -6,10 +6,10 @@
  *     was expected.
  */
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { describeRequest, quote } from "../describe.ts";
+import { describeRequest, quote } from "../findings/describe.ts";
+import type { Effect } from "../replay/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import { parentOf } from "../search/partitions.ts";
-import type { Effect } from "../witness/effects.ts";
 import { type Evidence, lastUpdateOf } from "./evidence.ts";
 
 export function sentencesOf(operations: Operations, evidence: Evidence): string {
@@ -119,8 +119,8 @@ class Narrator {
         if (this.#areOfOneClient(reason.read, culprit))
           return [` after it had seen ${seen}`, cause];
 
-        const witness = `${this.#client(reason.read)} had already seen ${seen}`;
-        return [`${this.#afterUpdate()}, when ${witness}`, cause];
+        const other = `${this.#client(reason.read)} had already seen ${seen}`;
+        return [`${this.#afterUpdate()}, when ${other}`, cause];
       }
 
       default:

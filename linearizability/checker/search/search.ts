@@ -1,6 +1,6 @@
 /**
  * The search, one of the checker's two algorithms (B): looks for any legal order of the operations.
- * As an independent second opinion, it uses no zxids and shares no code with the witness, which
+ * As an independent second opinion, it uses no zxids and shares no code with the replay, which
  * replays in zxid order.
  *
  * The history is divided into partitions (groups of znodes that can be judged alone), and Wing,
@@ -11,7 +11,7 @@
  * "invalid" is found on as few znodes as possible.
  */
 import type { History } from "../../history/history.ts";
-import { counted } from "../describe.ts";
+import { counted } from "../findings/describe.ts";
 import { changedByKeeper } from "./changed-by-keeper.ts";
 import { ALL_RULES, Constraints, type Rules } from "./constraints.ts";
 import { isBuiltIn, problemOf } from "./entries.ts";
@@ -179,7 +179,7 @@ class PartitionedSearch {
     this.#options = options;
     this.#hints = options.triesZxids ? new ZxidHints(history.operations) : null;
 
-    // left-out.ts reports these znodes, unless the witness has judged them with the logs.
+    // left-out.ts reports these znodes, unless the replay has judged them with the logs.
     const isChangedByKeeper = changedByKeeper(history.operations);
     const isUnknown = (path: string) => isChangedByKeeper(path) || options.earlier?.has(path);
     const groups = partition(history)

@@ -8,11 +8,11 @@ import type { Line } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import { describeOp } from "../describe.ts";
+import { describeOp } from "../findings/describe.ts";
+import { serverLogOf } from "../replay/server-log.ts";
 import { partition } from "../search/partitions.ts";
 import { checkBySearch } from "../search/search.ts";
-import { serverLogOf } from "../witness/server-log.ts";
-import { hasOrder, hasWitness } from "./oracle.ts";
+import { hasOrder, hasReplay } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
 import { logOf } from "./txns.ts";
 
@@ -77,17 +77,17 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
 
   const logs = [serverLogOf(1, [logOf(small.txns)])];
-  const logged = hasWitness(history, fatesOf(small, history));
-  const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "witness" });
+  const logged = hasReplay(history, fatesOf(small, history));
+  const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "replay" });
   // The invariants of rule 11 demand more than an order, which is all that the oracle looks for.
   const isOrdered =
     white.doubts.length === 0 && white.violations.every(({ rule }) => rule === "11 invariants");
   if (isOrdered !== logged) {
-    return `with logs the witness says ${white.verdict}; the oracle ${logged}`;
+    return `with logs the replay says ${white.verdict}; the oracle ${logged}`;
   }
 
-  const traced = hasWitness(history, null);
-  const black = checkHistory(history, { ...BLACK_BOX, only: "witness" });
+  const traced = hasReplay(history, null);
+  const black = checkHistory(history, { ...BLACK_BOX, only: "replay" });
   const both = black.verdict === "valid" && search === "valid";
 
   if (!both && traced) {
@@ -95,7 +95,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
     return `without logs the checkers refuse what the oracle takes: ${summary}`;
   }
   if (logged && !traced) return "with logs the oracle takes what it refuses without";
-  if (traced && !ordered) return "there is a witness, but no order";
+  if (traced && !ordered) return "there is a replay, but no order";
   if (!small.altered && !logged) return "it was legal when it was made";
 
   if (logged) {

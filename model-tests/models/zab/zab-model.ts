@@ -4,7 +4,7 @@
  */
 
 import { coverageOf } from "../../../harness/chart-coverage.ts";
-import { counted } from "../../../linearizability/checker/describe.ts";
+import { counted } from "../../../linearizability/checker/findings/describe.ts";
 import {
   ZAB_GOALS,
   ZAB_INVARIANTS,

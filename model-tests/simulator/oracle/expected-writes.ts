@@ -4,7 +4,7 @@
  * model of the znodes.
  */
 
-import { textOf } from "../../../linearizability/checker/witness/requests.ts";
+import { textOf } from "../../../linearizability/checker/replay/requests.ts";
 import { type KeeperChange as ModelChange, writesFor } from "../../../spec/models/keeper.ts";
 import type {
   Change,

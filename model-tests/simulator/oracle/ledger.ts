@@ -7,8 +7,8 @@
  * keeps its session's order. `verdict.require` names the rules, which rules.ts explains.
  */
 
-import { listsOwned } from "../../../linearizability/checker/witness/lists.ts";
-import { textOf, writeOf } from "../../../linearizability/checker/witness/requests.ts";
+import { listsOwned } from "../../../linearizability/checker/replay/lists.ts";
+import { textOf, writeOf } from "../../../linearizability/checker/replay/requests.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";

@@ -4,7 +4,7 @@
  * this folder list the pairs; the tables below let them vary a script over many operations.
  */
 
-import type { Property } from "../../violation.ts";
+import type { Property } from "../../findings/violation.ts";
 
 export interface Pair {
   readonly name: string;

@@ -1,0 +1,252 @@
+/**
+ * The replay, one of the checker's two algorithms (A; reports call it the replay). Every reply of
+ * ZooKeeper carries a zxid, so the servers themselves state the order of the operations. That order
+ * is a replay: it only has to be verified, not searched for. This takes O(n log n) for a whole
+ * history with all znodes.
+ *
+ * This file builds the order (the timeline) and runs rules 1 to 11 of
+ * docs/evidence/history-checker.md, which the other files of this folder implement.
+ */
+
+import type { RunManifest } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { isRead } from "../../history/operations.ts";
+import { type Doubt, Findings, type LeftOut, type Violation } from "../findings/violation.ts";
+import { resolveWithoutLogs } from "./black-box.ts";
+import { checkDigests } from "./digests.ts";
+import { HiddenTxns } from "./hidden-txns.ts";
+import { checkInvariants } from "./invariants.ts";
+import { Logins } from "./logins.ts";
+import { lowerBound, type MergedLog, mergeLogs } from "./merged-log.ts";
+import { checkOverdueSessions } from "./overdue-sessions.ts";
+import { replayPartially } from "./partial-replay.ts";
+import { checkRealTime, checkSync } from "./real-time.ts";
+import { resolveByLog } from "./resolve.ts";
+import type { ServerLog } from "./server-log.ts";
+import {
+  checkBrokenConnections,
+  checkLastZxidSeen,
+  checkServersBehind,
+  checkSessionOrder,
+} from "./session-order.ts";
+import { checkSessions } from "./sessions.ts";
+import { Fate, type Timeline } from "./timeline.ts";
+import { type ReplaySettings, replayTree } from "./tree-replay.ts";
+import { WatchedChanges } from "./watched-changes.ts";
+import { checkWatches } from "./watches.ts";
+
+export interface ReplayOptions {
+  /** The servers' logs; null: only the clients' view is known. */
+  readonly logs: readonly ServerLog[] | null;
+  readonly tickTimeMs: number;
+
+  /** The servers' syncLimit. Default: the usual 5. */
+  readonly syncLimitTicks?: number | undefined;
+
+  /** The servers' jute.maxbuffer in bytes; default: ZooKeeper's. */
+  readonly juteMaxBuffer?: number | undefined;
+
+  /** The servers' settings for ACLs and quotas. Without them, permissions are not judged. */
+  readonly access?: RunManifest["access"];
+
+  /**
+   * Whether a session is a txn only once it has created an ephemeral node (`localSessionsEnabled`).
+   */
+  readonly localSessions?: boolean | undefined;
+
+  /** The znode below which the run has stayed, if the ensemble has other users too. */
+  readonly root?: RunManifest["root"];
+
+  /**
+   * What the history may lack. It is then judged without logs, by partial-replay.ts.
+   * - "its past": znodes may be older than its first line, but all later requests are there.
+   * - "writes": any znode may have changed at any time without a recorded request.
+   */
+  readonly lacks?: "its past" | "writes" | undefined;
+
+  /** Whether the load is somebody's program, which may run into any limit of the servers. */
+  readonly hasProgram?: boolean | undefined;
+}
+
+const DEFAULT_JUTE_MAX_BUFFER = 0xfffff;
+
+export interface ReplayVerdict {
+  readonly violations: readonly Violation[];
+
+  /** Number of violations by anomaly, including those that are not listed. */
+  readonly counts: ReadonlyMap<string, number>;
+
+  readonly doubts: readonly Doubt[];
+
+  /** How often each kind of thing could not be judged. */
+  readonly leftOut: ReadonlyMap<LeftOut, number>;
+
+  /** Whether only the partial replay has judged the answers. */
+  readonly isPartial: boolean;
+
+  /** The order that was found, which the report shows. */
+  readonly timeline: Timeline;
+
+  /** The servers' logs, merged; null without logs. */
+  readonly log: MergedLog | null;
+}
+
+/** Judges a history in which the answers have zxids. */
+export function checkByReplay(history: History, options: ReplayOptions): ReplayVerdict {
+  const {
+    logs,
+    root,
+    tickTimeMs,
+    syncLimitTicks = 5,
+    localSessions = false,
+    lacks,
+    hasProgram = false,
+    juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
+  } = options;
+  const isPartial = lacks !== undefined;
+  const findings = new Findings();
+
+  // The reference tree does not know the limits of the servers, for which they say BADARGUMENTS.
+  const believed = new Set(hasProgram ? ["UNIMPLEMENTED", "BADARGUMENTS"] : ["UNIMPLEMENTED"]);
+
+  // Rules 1 to 3: the logs agree with each other, and each write finds its place in the order.
+  const log =
+    logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
+  const timeline =
+    log === null
+      ? resolveWithoutLogs(history, findings, { localSessions, isPartial })
+      : resolveByLog(history, log, findings, { localSessions, believed });
+  const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
+  const reads = observers.filter((i) => isRead(history.operations.op[i]!));
+
+  // Rules 6 to 8: that order respects real time, syncs, and each client's own order.
+  checkRealTime(history, timeline, observers, findings);
+  checkSync(history, timeline, findings);
+  checkSessionOrder(history, timeline, findings);
+  checkLastZxidSeen(history, findings);
+  if (!findings.counts.has("zxid goes back")) checkServersBehind(history, findings);
+  checkBrokenConnections(history, findings);
+
+  // Rules 4, 5 and 9: answers and events match the tree.
+  const logins = new Logins(history.operations);
+  const evidence = { history, timeline, reads, logins, findings };
+  const access = logs === null ? undefined : options.access;
+  const doubts = isPartial
+    ? checkPartialHistory(evidence, { hasOtherWriters: lacks === "writes" })
+    : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root, believed });
+
+  // Rules 10 and 11: sessions, and the invariants of the specification.
+  checkSessions(history, timeline, log, { tickTimeMs, localSessions }, findings);
+  if (isPartial) {
+    doubts.push(...doubtsAboutSessions(history, timeline));
+  } else {
+    const syncLimitMs = syncLimitTicks * tickTimeMs;
+    checkOverdueSessions(history, timeline, { localSessions, syncLimitMs }, findings);
+  }
+  checkInvariants(history, timeline, findings);
+
+  // The log of a shared ensemble need not start with an empty tree, so its digests are not checked.
+  checkDigests(history, root === undefined ? log : null, findings);
+
+  for (const summary of log?.gaps ?? []) doubts.push({ reason: "incomplete logs", summary });
+
+  const { violations, counts, leftOut } = findings;
+  return { violations, counts, doubts, leftOut, isPartial, timeline, log };
+}
+
+/** What the rules of answers and events work on. `reads` are sorted by their zxid. */
+interface Evidence {
+  readonly history: History;
+  readonly timeline: Timeline;
+  readonly reads: Int32Array;
+  readonly logins: Logins;
+  readonly findings: Findings;
+}
+
+/** Replays a history that begins with an empty tree, and has all requests to its znodes. */
+function checkWholeHistory(evidence: Evidence, settings: ReplaySettings): Doubt[] {
+  const { history, timeline, reads, logins, findings } = evidence;
+  const changes = new WatchedChanges(history, timeline, null);
+
+  // Watches can be judged only if the replay has seen all changes.
+  const hasReplayedAll = replayTree(history, timeline, reads, changes, findings, settings);
+  if (hasReplayedAll) checkWatches(history, timeline, changes, logins, findings);
+
+  // Without logs, the replay cannot predict the answers about uncertain znodes. They can still
+  // contradict each other.
+  if (!timeline.uncertain.isEmpty && findings.total === 0) {
+    const hidden = new HiddenTxns(history.operations, timeline);
+    const found = new Findings();
+    replayPartially({
+      ...evidence,
+      hidden,
+      hasOtherWriters: true,
+      findings: found,
+      changed: () => {},
+    });
+    for (const violation of found.violations) findings.add(violation);
+  }
+  return [];
+}
+
+function checkPartialHistory(
+  evidence: Evidence,
+  options: { readonly hasOtherWriters: boolean },
+): Doubt[] {
+  const { history, timeline, logins, findings } = evidence;
+  const hidden = new HiddenTxns(history.operations, timeline);
+  const changes = new WatchedChanges(history, timeline, hidden);
+
+  const changed = changes.record.bind(changes);
+  const { vanished, writes, reads } = replayPartially({ ...evidence, ...options, hidden, changed });
+  checkWatches(history, timeline, changes, logins, findings);
+  findings.leaveOut("write of Keeper", writes);
+  findings.leaveOut("subtree read", reads);
+
+  if (vanished.length === 0) return [];
+  const others = vanished.length > 1 ? ` ${vanished.length - 1} more znodes are gone too.` : "";
+  const summary =
+    `${vanished[0]}${others} Either a client that was not recorded has deleted it, or the ` +
+    "servers have lost a write.";
+  return [{ reason: "not judged", summary, concerns: ["C5 durability"] }];
+}
+
+/** A session that outlives its recorded client may have gone on where it was not recorded. */
+function doubtsAboutSessions(history: History, timeline: Timeline): Doubt[] {
+  const found = new Findings();
+  checkOverdueSessions(history, timeline, { localSessions: false, syncLimitMs: 0 }, found);
+
+  return found.violations.slice(0, 1).map(({ summary, property }) => ({
+    reason: "not judged",
+    summary:
+      `${summary} Either the client has used a connection that was not ` +
+      "recorded, or this is a violation.",
+    concerns: [property],
+  }));
+}
+
+/**
+ * Returns a function that gives the largest zxid up to a limit that any client received in an
+ * answer or an event. It is needed only if logs are incomplete, so it sorts on its first call.
+ */
+function answeredIn({ operations, events }: History): (upTo: number) => number {
+  let sorted: Float64Array | null = null;
+  return (upTo) => {
+    sorted ??= Float64Array.from([
+      ...operations.zxid.subarray(0, operations.count).filter((zxid) => zxid > 0),
+      ...events.map(({ zxid }) => zxid).filter((zxid) => zxid > 0),
+    ]).sort();
+    return sorted[lowerBound(sorted, upTo + 1) - 1] ?? -1;
+  };
+}
+
+/** The indices of the `wanted` operations, sorted by their zxid. */
+function sortedByZxid(
+  { operations }: History,
+  { orderedAt }: Timeline,
+  wanted: (i: number) => boolean,
+): Int32Array {
+  const chosen: number[] = [];
+  for (let i = 0; i < operations.count; i++) if (wanted(i)) chosen.push(i);
+  return Int32Array.from(chosen).sort((a, b) => orderedAt[a]! - orderedAt[b]! || a - b);
+}

@@ -1,0 +1,251 @@
+/**
+ * Rule 8 of docs/evidence/history-checker.md: the order within each client. Replies come in the
+ * order of the requests, their zxids never decrease, and writes take effect in the order in which
+ * they were sent, also across connections. If a connection breaks, a prefix of its unanswered
+ * writes took effect.
+ *
+ * Operations are identified by their index in the history, which is the order of the requests.
+ * `orderedAt[i]` is the zxid at which a write took effect, or -1.
+ */
+
+import type { History } from "../../history/history.ts";
+import { isOutOfBand, isWrite, Outcome } from "../../history/operations.ts";
+import { describeOp, hex } from "../findings/describe.ts";
+import type { Findings, Property } from "../findings/violation.ts";
+import { clientOf } from "./real-time.ts";
+import { Fate, type Timeline } from "./timeline.ts";
+
+/** State of one client; indices of operations, or -1 if there is none yet. */
+class Client {
+  /** The operation with the largest zxid in its answer. */
+  seen = -1;
+
+  /** The last write with a position in the order. */
+  written = -1;
+
+  /** The last answered operation. */
+  answered = -1;
+
+  /** The last write that was sent but did not take effect. */
+  skipped = -1;
+}
+
+/** Checks each operation against the earlier ones of its client. */
+export function checkSessionOrder(
+  { operations }: History,
+  timeline: Timeline,
+  findings: Findings,
+): void {
+  const { fate, orderedAt } = timeline;
+  const { outcome, conn, completeLine, zxid } = operations;
+  const describe = (i: number): string => describeOp(operations, i);
+
+  const clients = new Map<number, Client>();
+  for (let i = 0; i < operations.count; i++) {
+    if (isOutOfBand(operations.op[i]!)) continue;
+
+    const key = clientOf(operations, i);
+    let client = clients.get(key);
+    if (client === undefined) {
+      client = new Client();
+      clients.set(key, client);
+    }
+
+    if (outcome[i] !== Outcome.info && zxid[i]! > 0) checkAnswer(client, i);
+    if (!isWrite(operations.op[i]!)) continue;
+
+    if (orderedAt[i]! >= 0) {
+      checkEffect(client, i);
+    } else if (wasSentInVain(i)) {
+      client.skipped = i;
+    }
+  }
+
+  /** Answers on one connection come in order, and a client never sees an older zxid. */
+  function checkAnswer(client: Client, i: number): void {
+    const { answered, seen } = client;
+
+    if (answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
+      const summary =
+        `${describe(i)} was answered before ${describe(answered)}, which was sent ` +
+        "first on the same connection.";
+      report("C2 FIFO client order", "replies out of order", i, answered, summary);
+    }
+    client.answered = i;
+
+    if (seen >= 0 && zxid[i]! < zxid[seen]!) {
+      const summary =
+        `${describe(i)} was answered at ${hex(zxid[i]!)} ` +
+        `after ${describe(seen)} at ${hex(zxid[seen]!)}: the client went back in time.`;
+      report("C4 single system image", "zxid goes back", i, seen, summary);
+    } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
+      reportEarlyEffect(i, zxid[i]!, seen);
+    } else {
+      client.seen = i;
+    }
+  }
+
+  /** A write takes effect after all that its client requested earlier. */
+  function checkEffect(client: Client, i: number): void {
+    const { written, skipped, seen } = client;
+
+    if (fate[i] === Fate.resolved && seen >= 0 && orderedAt[i]! <= zxid[seen]!) {
+      reportEarlyEffect(i, orderedAt[i]!, seen);
+    }
+
+    if (written >= 0 && orderedAt[i]! < orderedAt[written]!) {
+      const summary =
+        `${describe(i)} took effect at ${hex(orderedAt[i]!)}, before ${describe(written)} at ` +
+        `${hex(orderedAt[written]!)}, which was sent first.`;
+      report("C2 FIFO client order", "writes out of order", i, written, summary);
+    }
+    if (written < 0 || orderedAt[i]! > orderedAt[written]!) client.written = i;
+
+    if (skipped >= 0 && conn[skipped] === conn[i]) {
+      const summary =
+        `${describe(i)} took effect, ` +
+        `but not ${describe(skipped)}, sent before it on the same connection.`;
+      report("C2 FIFO client order", "hole in the applied prefix", i, skipped, summary);
+    }
+  }
+
+  /** Whether an unanswered write has left the client, and certainly did not take effect. */
+  function wasSentInVain(i: number): boolean {
+    const wasSent = operations.xid[i] !== 0 && conn[i]! > 0;
+    return wasSent && outcome[i] === Outcome.info && fate[i] === Fate.none;
+  }
+
+  function reportEarlyEffect(i: number, txnZxid: number, earlier: number): void {
+    const summary =
+      `${describe(i)} is transaction ${hex(txnZxid)}, which ${describe(earlier)}, sent ` +
+      "before it, has already seen.";
+    report("C2 FIFO client order", "effect before its turn", i, earlier, summary);
+  }
+
+  function report(
+    property: Property,
+    anomaly: string,
+    i: number,
+    earlier: number,
+    summary: string,
+  ): void {
+    findings.add({
+      property,
+      rule: "8 session order",
+      anomaly,
+      summary,
+      ops: [i, earlier],
+      line: completeLine[i]!,
+      zxid: orderedAt[i]!,
+      path: operations.path[i]!,
+    });
+  }
+}
+
+/**
+ * Checks the lastZxidSeen that a client sends when it reconnects, by which a server that is behind
+ * knows to refuse the connection. A value that is too small is an error, even if by chance the
+ * server was not behind or no answer shows it.
+ */
+export function checkLastZxidSeen({ operations, connections }: History, findings: Findings): void {
+  const { completeLine, outcome, zxid } = operations;
+  const reconnections = connections.filter(({ state, conn }) => state === "connected" && conn > 1);
+  if (reconnections.length === 0) return;
+
+  const byLine = new Int32Array(reconnections.at(-1)!.line + 1).fill(-1);
+  for (let i = 0; i < operations.count; i++) {
+    if (outcome[i] !== Outcome.info && completeLine[i]! < byLine.length) {
+      byLine[completeLine[i]!] = i;
+    }
+  }
+
+  /** By client: the operation with the largest zxid in its answer. */
+  const seen = new Map<number, number>();
+  let next = 0;
+  for (const { line, proc, session, lastZxidSeen } of reconnections) {
+    for (; next < line; next++) {
+      const i = byLine[next]!;
+      if (i < 0) continue;
+      const client = clientOf(operations, i);
+      if (zxid[i]! > zxid[seen.get(client) ?? i]! || !seen.has(client)) seen.set(client, i);
+    }
+
+    const i = seen.get(
+      clientOf({ proc: [proc], session: [operations.sessions.index(session)] }, 0),
+    );
+    if (i === undefined || lastZxidSeen === undefined || lastZxidSeen >= zxid[i]!) continue;
+    findings.add({
+      property: "C4 single system image",
+      rule: "8 session order",
+      anomaly: "client forgets what it has seen",
+      summary:
+        `p${proc} told its new server that the last zxid it had seen was ` +
+        `${hex(lastZxidSeen)}, but ${describeOp(operations, i)} had already been answered at ` +
+        `${hex(zxid[i]!)}.`,
+      ops: [i],
+      line,
+      zxid: zxid[i]!,
+    });
+  }
+}
+
+/**
+ * Checks that a server has not taken a client that had seen more than the server has. The first
+ * answer on the connection shows that, even if the client's earlier answers are not recorded.
+ */
+export function checkServersBehind({ operations, connections }: History, findings: Findings): void {
+  const { proc, session, sessions, conn, zxid, completeLine } = operations;
+  const told = new Map<string, number>();
+  for (const line of connections) {
+    const { lastZxidSeen = 0 } = line;
+    const key = `${line.proc} ${sessions.index(line.session)} ${line.conn}`;
+    if (line.conn > 0 && lastZxidSeen > 0) told.set(key, lastZxidSeen);
+  }
+
+  for (let i = 0; i < operations.count && told.size > 0; i++) {
+    if (zxid[i]! <= 0) continue;
+
+    const key = `${proc[i]} ${session[i]} ${conn[i]}`;
+    const seen = told.get(key) ?? 0;
+    told.delete(key);
+    if (zxid[i]! >= seen) continue;
+
+    findings.add({
+      property: "C4 single system image",
+      rule: "8 session order",
+      anomaly: "zxid goes back",
+      summary:
+        `${describeOp(operations, i)} was answered at ${hex(zxid[i]!)}, although the client had ` +
+        `told this server that it had seen ${hex(seen)}: the client went back in time.`,
+      ops: [i],
+      line: completeLine[i]!,
+      zxid: zxid[i]!,
+    });
+  }
+}
+
+/** Reports each connection that its client closed because an answer was invalid or out of order. */
+export function checkBrokenConnections(
+  { operations, connections }: History,
+  findings: Findings,
+): void {
+  for (const { broken, proc, conn, server, line } of connections) {
+    if (broken === undefined) continue;
+
+    const unanswered = (i: number): boolean =>
+      operations.proc[i] === proc &&
+      operations.conn[i] === conn &&
+      operations.outcome[i] === Outcome.info;
+    let due = 0;
+    while (due < operations.count && !unanswered(due)) due++;
+    findings.add({
+      property: "C2 FIFO client order",
+      rule: "8 session order",
+      anomaly: "answer that was not due",
+      summary: `p${proc} gave up its connection to server ${server}. ${broken}.`,
+      ops: due < operations.count ? [due] : [],
+      line,
+      zxid: -1,
+    });
+  }
+}

@@ -1,0 +1,255 @@
+/**
+ * Turns a difference that the replay has found, between an answer and the reference tree, into a
+ * violation for the report. It names the property and the anomaly (a lost write, a read from the
+ * future, ...), and picks the other operations that prove it. `i` is the index of the operation
+ * with the wrong answer.
+ */
+import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { MODES } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
+import { describeRequest, hex } from "../findings/describe.ts";
+import type { Property, Violation } from "../findings/violation.ts";
+import { type PathEvent, writesTo } from "./path-history.ts";
+import type { Timeline } from "./timeline.ts";
+
+/** The ids of the properties that a wrong write can violate. */
+export type WriteFault = "C1" | "C3" | "C10" | "Z1";
+
+const WRITE_FAULTS: Readonly<Record<WriteFault, readonly [Property, string]>> = {
+  C1: ["C1 linearizable writes", "wrong result"],
+  C3: ["C3 atomic multi", "wrong result of a multi"],
+  C10: ["C10 versions and sequence numbers", "wrong version or name"],
+  Z1: ["Z1 integrity", "logged otherwise than asked for"],
+};
+
+/** Describes a write with a wrong result. `hint` is the property that the replay suspects. */
+export function blameWrite(
+  history: History,
+  timeline: Timeline,
+  i: number,
+  expected: string,
+  actual: string,
+  hint: WriteFault,
+): Violation {
+  const { operations } = history;
+  const zxid = timeline.orderedAt[i]!;
+  const path = subjectOfWrite(history, i, expected);
+
+  const wrongVersion = expected === "BADVERSION" || actual === "BADVERSION";
+  // The server chooses the name of a sequential node, which must therefore be free.
+  const isNumbered =
+    operations.op[i] === Op.create && (MODES[operations.mode[i]!] ?? "").includes("Sequential");
+  const wrongName = isNumbered && operations.err[i] === "NODEEXISTS";
+  const [property, anomaly] =
+    WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
+
+  const before = writesTo(path, history, timeline).filter(
+    (event) => event.zxid < zxid && event.op >= 0,
+  );
+  return {
+    property,
+    rule: "4 replay",
+    anomaly,
+    summary:
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `After the writes before its zxid ${hex(zxid)}, ${expected} was expected.`,
+    expected,
+    actual,
+    ops: [i, ...before.slice(-2).map(({ op }) => op)],
+    line: operations.completeLine[i]!,
+    zxid,
+    path,
+  };
+}
+
+/** For a multi: the znode of the op that should have failed, otherwise of the first op. */
+export function subjectOfWrite({ operations }: History, i: number, expected = ""): string {
+  const subs = operations.extra[i]!.ops ?? operations.extra[i]!.keeperOps;
+  if (subs === undefined) return operations.path[i]!;
+  const culprit = expected.split(", ").findIndex((code) => code !== "OK");
+  return (subs[culprit] ?? subs[0])?.args.path ?? "";
+}
+
+/** Describes a wrong answer to one of ClickHouse Keeper's reads, or to a read of a subtree. */
+export function blameKeeperRead(
+  { operations }: History,
+  timeline: Timeline,
+  i: number,
+  expected: string,
+  actual: string,
+): Violation {
+  const zxid = timeline.orderedAt[i]!;
+  return {
+    property: "C6 reads return only written values",
+    rule: "5 reads",
+    anomaly: isSubtreeRead(operations.op[i]!)
+      ? "wrong answer about a subtree"
+      : "wrong answer to a filtered list or a check",
+    summary:
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
+    expected,
+    actual,
+    ops: [i],
+    line: operations.completeLine[i]!,
+    zxid,
+    path: operations.path[i]!,
+  };
+}
+
+/** Describes a read with a wrong answer. `tree` is the reference tree at the read's zxid. */
+export function blameRead(
+  history: History,
+  timeline: Timeline,
+  tree: ZnodeTree,
+  i: number,
+  expected: string,
+  actual: string,
+): Violation {
+  const { operations } = history;
+  const zxid = timeline.orderedAt[i]!;
+  const path = subjectOf(history, tree, i);
+  const writes = writesTo(path, history, timeline);
+  const lastWrite = writes.findLast((event) => event.zxid <= zxid);
+
+  const { property, anomaly, evidence } =
+    path === operations.path[i]
+      ? classifyNodeRead(history, tree, i, writes, lastWrite)
+      : classifyExistence(writes, lastWrite, tree.nodes.has(path));
+
+  const others = [lastWrite, evidence]
+    .filter((event) => event !== undefined && event.op >= 0)
+    .map((event) => event!.op);
+  return {
+    property,
+    rule: "5 reads",
+    anomaly,
+    summary:
+      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
+      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
+    expected,
+    actual,
+    ops: [i, ...new Set(others.filter((op) => op !== i))],
+    line: operations.completeLine[i]!,
+    zxid,
+    path,
+  };
+}
+
+interface Classification {
+  readonly property: Property;
+  readonly anomaly: string;
+  /** The write whose effect was visible or missing. */
+  readonly evidence?: PathEvent | undefined;
+}
+
+/**
+ * The node that a wrong read is about. For a list of children, the first one that is missing or
+ * should not exist.
+ */
+function subjectOf({ operations }: History, tree: ZnodeTree, i: number): string {
+  const path = operations.path[i]!;
+  const node = tree.nodes.get(path);
+  if (operations.op[i] !== Op.getChildren || node === undefined) return path;
+  const found = new Set(operations.extra[i]!.children ?? []);
+  const wrong =
+    [...found].find((name) => !node.children.has(name)) ??
+    [...node.children].find((name) => !found.has(name));
+  return wrong === undefined ? path : `${path === "/" ? "" : path}/${wrong}`;
+}
+
+/**
+ * Classifies a wrong read of one znode. `writes` are all writes to the znode, and `lastWrite` is
+ * the last one that the read should have seen.
+ */
+function classifyNodeRead(
+  { operations }: History,
+  tree: ZnodeTree,
+  i: number,
+  writes: readonly PathEvent[],
+  lastWrite: PathEvent | undefined,
+): Classification {
+  const node = tree.nodes.get(operations.path[i]!);
+  const found = operations.err[i] === "";
+  if (node === undefined || !found) return classifyExistence(writes, lastWrite, node !== undefined);
+
+  const row = operations.stat[i]!;
+  const mzxid = row < 0 ? -1 : operations.stats[row * STAT_WIDTH + StatOffset.mzxid]!;
+  const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
+  const seen = writes.find((event) => event.zxid === mzxid);
+  const writers =
+    data === undefined ? [] : writes.filter((event) => isValue(event) && event.data === data);
+  const zxid = operations.zxid[i]!;
+
+  // The read shows the right write, so only other fields of its Stat can be wrong.
+  if (mzxid === node.mzxid && (data === undefined || data === node.data)) {
+    return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", evidence: seen };
+  }
+
+  if (data !== undefined && writers.length === 0) {
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read of what was never written",
+    };
+  }
+
+  const hasOnlyLaterWriters = data !== undefined && writers.every((event) => event.zxid > zxid);
+  if (mzxid > zxid || hasOnlyLaterWriters) {
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read from the future",
+      evidence: writers[0] ?? seen,
+    };
+  }
+
+  if (mzxid >= 0 && seen === undefined && mzxid < node.mzxid) {
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read of what was never written",
+    };
+  }
+
+  // The read shows an older write than it should.
+  return {
+    property: "C5 durability",
+    anomaly: "read misses a write",
+    evidence: writers.findLast((event) => event.zxid <= zxid) ?? seen,
+  };
+}
+
+/** Classifies a read that shows a node that should not exist, or misses one that should. */
+function classifyExistence(
+  writes: readonly PathEvent[],
+  lastWrite: PathEvent | undefined,
+  shouldExist: boolean,
+): Classification {
+  const created = writes.findLast(({ kind }) => kind === "create");
+
+  if (shouldExist) {
+    return { property: "C5 durability", anomaly: "read misses a node", evidence: created };
+  }
+  if (lastWrite?.kind === "closeSession") {
+    const property = "S4 a close deletes exactly the session's ephemerals";
+    return { property, anomaly: "ephemeral outlives its session", evidence: created };
+  }
+  if (lastWrite?.kind === "delete") {
+    return { property: "C5 durability", anomaly: "deleted node is back", evidence: created };
+  }
+
+  if (created !== undefined) {
+    return {
+      property: "C6 reads return only written values",
+      anomaly: "read from the future",
+      evidence: created,
+    };
+  }
+  return {
+    property: "C6 reads return only written values",
+    anomaly: "read of what was never written",
+  };
+}
+
+function isValue({ kind }: PathEvent): boolean {
+  return kind === "create" || kind === "setData";
+}

@@ -1,0 +1,184 @@
+/**
+ * What a recorded program went through: its disconnections, the sessions that expired, and the
+ * writes whose outcome it never learnt. None of this is a violation. It tells the program's author
+ * which hard cases the run has put to the program.
+ */
+import { range, rollup } from "d3-array";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import type { Program } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { isWrite, Op, Outcome } from "../../history/operations.ts";
+import { counted, describeRequest } from "../findings/describe.ts";
+import { isFailedMulti } from "../replay/requests.ts";
+import { txnTimeUs } from "../replay/sessions.ts";
+import { Fate, type Timeline } from "../replay/timeline.ts";
+import { faultPeriodsOf } from "./fault-free-periods.ts";
+
+interface Incident {
+  readonly kind: "disconnection" | "expired session" | "unanswered write";
+
+  /** In µs since the start of the run. */
+  readonly t: number;
+  readonly session: string;
+
+  /** A part of a sentence, such as "from server 2". */
+  readonly detail: string;
+
+  /** The faults that were going on, or had just ended. */
+  readonly faults: readonly string[];
+
+  /** For a write: what the checker has found out. */
+  readonly fate?: "took effect" | "took no effect" | "may have taken effect";
+}
+
+export interface Experience extends Pick<Program, "command" | "ending"> {
+  readonly sessions: number;
+  readonly operations: number;
+
+  /** The number of faults that began while the program was at work. */
+  readonly faults: number;
+
+  /** In the order of time. */
+  readonly incidents: readonly Incident[];
+}
+
+/** An incident this soon after a fault has ended is still put down to it. */
+const AFTERMATH_US = 2_000_000;
+
+/** @param timeline the order that the replay has found; null if it has not run */
+export function experienceOf(
+  history: History,
+  { procs, command, ending }: Program,
+  timeline: Timeline | null,
+): Experience {
+  const own = new Set(procs);
+  const ops = range(history.operations.count).filter((i) => own.has(history.operations.proc[i]!));
+  const lines = history.connections.filter(({ proc }) => own.has(proc));
+  const lastUs = Math.max(lines.at(-1)?.t ?? 0, history.operations.invoked[ops.at(-1)!] ?? 0);
+
+  const periods = faultPeriodsOf(history);
+  const faultsAt = (t: number): string[] =>
+    periods.filter(({ from, to }) => from <= t && t <= to + AFTERMATH_US).map(({ fault }) => fault);
+
+  const incidents = [
+    ...disconnections(lines, faultsAt),
+    ...expiries(history, lines, timeline, lastUs),
+    ...unknownWrites(history, ops, timeline),
+  ];
+  const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
+
+  return {
+    command,
+    ending,
+    sessions: new Set(granted.map(({ session }) => session)).size,
+    operations: ops.length,
+    faults: periods.filter(({ from }) => from < lastUs).length,
+    incidents: incidents
+      .map((incident) => ({ ...incident, faults: faultsAt(incident.t) }))
+      .sort((a, b) => a.t - b.t),
+  };
+}
+
+type Found = Omit<Incident, "faults">;
+type Lines = History["connections"];
+
+/** A program that ends without closing its session is disconnected too, but that is no incident. */
+function disconnections(lines: Lines, faultsAt: (t: number) => string[]): Found[] {
+  const lastConnections = new Map(lines.map(({ session, conn }) => [session, conn]));
+
+  return lines
+    .filter(({ state }) => state === "disconnected")
+    .filter(
+      ({ session, conn, t }) => conn < lastConnections.get(session)! || faultsAt(t).length > 0,
+    )
+    .map(({ t, session, server }) => ({
+      kind: "disconnection",
+      t,
+      session,
+      detail: `from server ${server}`,
+    }));
+}
+
+/** The sessions that expired before `untilUs`. Only the logs show those that nobody was told of. */
+function expiries(
+  history: History,
+  lines: Lines,
+  timeline: Timeline | null,
+  untilUs: number,
+): Found[] {
+  const { sessions } = history.operations;
+  const granted = lines.filter(({ state }) => state === "connected");
+  const own = new Set(granted.map(({ session }) => session));
+  const found = new Map<string, Found>();
+  const add = (session: string, t: number, detail: string): void => {
+    found.set(session, { kind: "expired session", t, session, detail });
+  };
+
+  for (const row of range(timeline?.type ? timeline.count : 0)) {
+    const isExpiry = timeline!.type![row] === OpCode.closeSession && timeline!.op[row]! < 0;
+    if (!isExpiry) continue;
+
+    const session = sessions.text(sessions.ids[timeline!.session[row]!]!);
+    const t = txnTimeUs(history, timeline!, row);
+    if (own.has(session) && t < untilUs) add(session, t, "no server has told the program");
+  }
+
+  for (const { state, session, t, server } of lines) {
+    if (state === "expired" && own.has(session))
+      add(session, t, `server ${server} has told the program`);
+  }
+  return [...found.values()];
+}
+
+function unknownWrites(
+  { operations, endedAt }: History,
+  ops: readonly number[],
+  timeline: Timeline | null,
+): Found[] {
+  const { op, outcome, ended, sessions, session } = operations;
+  const rows = new Map([...(timeline?.op ?? [])].map((i, row) => [i, row]));
+
+  const fateOf = (i: number): NonNullable<Incident["fate"]> => {
+    const fate = timeline?.fate[i] ?? Fate.unknown;
+    if (fate === Fate.unknown) return "may have taken effect";
+
+    const txn = fate === Fate.resolved ? timeline!.txn?.(rows.get(i)!) : undefined;
+    const wasRefused = txn !== undefined && (txn.type === OpCode.error || isFailedMulti(txn));
+    return fate === Fate.resolved && !wasRefused ? "took effect" : "took no effect";
+  };
+
+  return ops
+    .filter((i) => isWrite(op[i]!) && op[i] !== Op.closeSession && outcome[i] === Outcome.info)
+    .map((i) => ({
+      kind: "unanswered write",
+      t: ended[i] || endedAt,
+      session: sessions.text(sessions.ids[session[i]!]!),
+      detail: describeRequest(operations, i),
+      fate: fateOf(i),
+    }));
+}
+
+/** The experience in a few rows, each with a label. */
+export function describeExperience(experience: Experience): [label: string, text: string][] {
+  const { command, ending, sessions, operations, faults, incidents } = experience;
+  const ofKind = (kind: Incident["kind"]) => incidents.filter((one) => one.kind === kind);
+
+  const writes = ofKind("unanswered write");
+  const byFate = rollup(
+    writes,
+    ({ length }) => length,
+    ({ fate }) => fate,
+  );
+  const fates = [...byFate].map(([fate, count]) => `${count} ${fate}`).join(", ");
+
+  const rows: [string, string | null][] = [
+    ["command", command],
+    ["ended with", ending && `${ending} (this is no part of the verdict)`],
+    ["work", `${counted(operations, "operation")} in ${counted(sessions, "session")}`],
+    ["faults", faults > 0 ? String(faults) : "none began while the program was at work"],
+    ["disconnections", String(ofKind("disconnection").length)],
+    ["expired sessions", String(ofKind("expired session").length)],
+    ["unanswered writes", fates || "0"],
+  ];
+  return rows.flatMap(([label, text]) => (text === null ? [] : [[label, text]]));
+}

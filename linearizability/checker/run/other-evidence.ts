@@ -1,0 +1,126 @@
+/**
+ * Checks the evidence in a run folder other than the history: the servers' traces (records of the
+ * steps of their statecharts), and the problems that `npm run faults` itself noticed.
+ */
+import { existsSync, readdirSync } from "node:fs";
+import { join, relative } from "node:path";
+import { readJsonFile, readLines } from "../../../src/cli/json-files.ts";
+import type { Program, RunManifest } from "../../history/format.ts";
+import { RunSummary, SUMMARY_FILE } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
+import { serverPath } from "../../history/run-folder.ts";
+import { checkTraces } from "../../traces/check.ts";
+import { RULES } from "../../traces/violation.ts";
+import type { Doubt, Violation } from "../findings/violation.ts";
+
+export interface TraceCheck {
+  readonly result: "accepted" | "refused" | "not judged";
+  /** One sentence. */
+  readonly summary: string;
+  readonly violations: readonly Violation[];
+  /** Duration in ms. */
+  readonly took: number;
+}
+
+const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
+
+/** The beginning of the finding about a crash (harness/processes/crashes.ts). */
+const CRASH = /^server (\d+) ended by itself/i;
+
+/** If the files of a stopped server are changed, its next start cannot continue the trace. */
+const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
+
+/** Checks that the traces of a run's servers are behaviours that the statecharts allow. */
+export function checkTracesOf(folder: string, manifest: RunManifest, history: History): TraceCheck {
+  const started = performance.now();
+  const files = traceFilesOf(folder, manifest);
+
+  const damage = history.faults.find(
+    ({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped",
+  );
+  if (files.length === 0) return notJudged("the servers wrote none");
+  if (damage !== undefined) {
+    return notJudged(`${damage.nemesis} changed the files of a server from outside`);
+  }
+
+  const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
+  const took = performance.now() - started;
+  const counts =
+    `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ` +
+    `${verdict.lives} starts`;
+  if (verdict.violation === null) {
+    return { result: "accepted", summary: counts, violations: [], took };
+  }
+
+  const { file, line, found, expected, rule } = verdict.violation;
+  const violation: Violation = {
+    property: "T1 traces follow the charts",
+    rule: "traces",
+    anomaly: `trace refused: ${rule}`,
+    summary: `${relative(folder, file)}, line ${line} breaks this rule: ${RULES[rule]}.`,
+    expected,
+    actual: found,
+    ops: [],
+    line: -1,
+    zxid: -1,
+  };
+  return {
+    result: "refused",
+    summary: `${counts}; refused by ${rule}`,
+    violations: [violation],
+    took,
+  };
+}
+
+/**
+ * Reads the problems that `npm run faults` has recorded in its summary. Findings are violations: a
+ * server ended by itself or did not come back, or clients did not get an answer. Mishaps are
+ * failures of the test tools, and only cast doubt on the run.
+ */
+export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
+  const file = join(folder, SUMMARY_FILE);
+  const summary = existsSync(file) ? readJsonFile(RunSummary, file) : {};
+  const { findings = [], mishaps = [], failure } = summary;
+
+  const doubts = mishaps.map((mishap): Doubt => ({ reason: "tools failed", summary: mishap }));
+  if (failure !== undefined) doubts.unshift({ reason: "run failed", summary: failure });
+
+  // A server that the tools have failed to start is not to blame.
+  return { violations: mishaps.length > 0 ? [] : findings.map(violationOf), doubts };
+}
+
+function violationOf(finding: string): Violation {
+  const crashed = CRASH.exec(finding)?.[1];
+  return {
+    property: "C7 servers catch up",
+    rule: "the run",
+    anomaly: crashed === undefined ? "no fault explains it" : "server ended by itself",
+    summary: finding,
+    ops: [],
+    line: -1,
+    zxid: -1,
+    ...(crashed !== undefined && { crashedServer: Number(crashed) }),
+  };
+}
+
+/** The files with the traces of a run's servers. */
+export function traceFilesOf(folder: string, { servers }: RunManifest): string[] {
+  return servers.flatMap((id) => tracesIn(serverPath(folder, id)));
+}
+
+/** The program that was the load of the run; undefined if the workloads were. */
+export function programOf(folder: string): Program | undefined {
+  const file = join(folder, SUMMARY_FILE);
+  return existsSync(file) ? readJsonFile(RunSummary, file).program : undefined;
+}
+
+function notJudged(why: string): TraceCheck {
+  return { result: "not judged", summary: why, violations: [], took: 0 };
+}
+
+function tracesIn(path: string): string[] {
+  if (!existsSync(path)) return [];
+  return readdirSync(path)
+    .filter((name) => TRACE_NAME.test(name))
+    .map((name) => join(path, name));
+}

@@ -1,0 +1,86 @@
+/** Valid histories cause no violations in either algorithm, with logs or without. */
+import { expect, test } from "vitest";
+import type { Line } from "../../history/format.ts";
+import { historyOf } from "../../history/read-history.ts";
+import { checkHistory, type Verdict } from "../check-history.ts";
+import { checkByReplay } from "../replay/replay.ts";
+import { serverLogOf } from "../replay/server-log.ts";
+import { checkBySearch } from "../search/search.ts";
+import { type GeneratorOptions, LegalHistoryGenerator } from "./history-generator.ts";
+import { everything } from "./mixes.ts";
+import { play, type Twin } from "./script.ts";
+import { logOf } from "./txns.ts";
+
+const TICK_MS = 1000;
+
+function generateRun(options: GeneratorOptions, operations: number) {
+  const lines: Line[] = [];
+  const generator = new LegalHistoryGenerator(options, (line) => lines.push(line));
+  generator.run(operations);
+  return { history: historyOf(lines), logs: [serverLogOf(1, [logOf(generator.txns)])] };
+}
+
+function optionsOf(seed: number): GeneratorOptions {
+  const mix = everything(1 + (seed % 3));
+  const load = { mix, procs: 2 + (seed % 4), pipeline: 1 + (seed % 5) };
+  return { seed, ...load, breaks: 0.02, expires: 0.3, finalReads: true };
+}
+
+function alarms({ violations, doubts }: Pick<Verdict, "violations" | "doubts">): string[] {
+  return [
+    ...violations.map(({ anomaly, summary }) => `${anomaly}: ${summary}`),
+    ...doubts.map(({ summary }) => summary),
+  ];
+}
+
+test("a hundred valid histories with broken connections and expired sessions cause no false alarm", () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const { history, logs } = generateRun(optionsOf(seed), 150);
+    expect(history.ending).toBe("whole");
+    const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS });
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+    expect(verdict.search!.operations).toBeGreaterThan(40);
+  }
+});
+
+test("a hundred valid histories cause no violation if other clients may have written too", () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const { history } = generateRun(optionsOf(seed), 150);
+    const verdict = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, isShared: true });
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+  }
+});
+
+test("two hundred valid histories without logs cause no false alarm", () => {
+  for (let seed = 1; seed <= 200; seed++) {
+    const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);
+    const verdict = checkByReplay(history, { logs: null, tickTimeMs: TICK_MS });
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+  }
+});
+
+test("without logs, the orders of all znodes are merged into one, with zxids or without", () => {
+  for (let seed = 1; seed <= 40; seed++) {
+    const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 400);
+    for (const triesZxids of [true, false]) {
+      const { result, skipped } = checkBySearch(history, { triesZxids });
+      const label = `seed ${seed}, triesZxids ${triesZxids}`;
+      expect(result, label).toBe("valid");
+      expect(skipped, label).toEqual([]);
+    }
+  }
+});
+
+test("without zxids, a session that sees one write must see the earlier write to another znode", () => {
+  const script =
+    "1 create /a 0\n1 create /ready 0\n1 set /a x as w\n1 set /ready x\n2 get /ready\n" +
+    "2 get /a ! @w-1";
+  const verdictOf = (twin: Twin) =>
+    checkHistory(historyOf(play(script, twin).lines), {
+      logs: null,
+      tickTimeMs: TICK_MS,
+      only: "search",
+    }).verdict;
+  expect(verdictOf("legal")).toBe("valid");
+  expect(verdictOf("bad")).toBe("violation");
+});

@@ -1,0 +1,292 @@
+/**
+ * Lists the parts of a history to which a rule could not be applied. What could hide a violation of
+ * the consistency model is a doubt, and makes the verdict "unknown". The rest are caveats.
+ */
+import { rollups } from "d3-array";
+import type { History } from "../../history/history.ts";
+import { isRead, isSubtreeRead, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { counted } from "../findings/describe.ts";
+import type { Caveat, Doubt, LeftOut, Property } from "../findings/violation.ts";
+import type { ReplayVerdict } from "../replay/replay.ts";
+import { STATE_ERRORS } from "../search/constraints.ts";
+import type { SearchVerdict } from "../search/search.ts";
+
+/** At most this many groups of znodes are named for each reason. */
+const MAX_NAMED = 3;
+
+/** The properties that the search judges. */
+const OF_SEARCH: readonly Property[] = [
+  "C1 linearizable writes",
+  "C2 FIFO client order",
+  "C3 atomic multi",
+  "C4 single system image",
+  "C5 durability",
+  "C6 reads return only written values",
+  "C8 sync",
+  "S5 ephemerals live as long as their session",
+];
+
+const OF_WATCHES: readonly Property[] = ["W4 no lost event"];
+
+/** Whether these errors were right depends on the logins and on the servers' settings. */
+const ERRORS_OF_SETTINGS = new Set(["NOAUTH", "QUOTAEXCEEDED"]);
+
+/** A correct server may answer any request with these errors. */
+const PASSING_ERRORS = new Set([
+  "CONNECTIONLOSS",
+  "NOTREADONLY",
+  "OPERATIONTIMEOUT",
+  "REQUESTTIMEOUT",
+  "SESSIONEXPIRED",
+  "SESSIONMOVED",
+  "THROTTLEDOP",
+]);
+
+export interface Checks {
+  /** null if that algorithm has not run. */
+  readonly replay: ReplayVerdict | null;
+  readonly search: SearchVerdict | null;
+
+  readonly hasLogs: boolean;
+
+  /** Whether the user has asked to judge only values. */
+  readonly ignoresZxids: boolean;
+
+  /** The znodes that may have existed before the history began; null: any may have. */
+  readonly earlier: ReadonlySet<string> | null;
+}
+
+export function leftOutOf(
+  history: History,
+  checks: Checks,
+): { doubts: Doubt[]; caveats: Caveat[] } {
+  const { doubts, caveats } = leftOutByAlgorithms(history, checks);
+  return {
+    doubts: [...doubts, ...eventsWithoutWatch(checks)],
+    caveats: [
+      ...caveats,
+      ...leftOutByReplay(checks),
+      ...otherRequests(history),
+      ...omittedFields(history, checks),
+    ],
+  };
+}
+
+/** The words for what the replay has counted, and the properties that it concerns. */
+const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
+  refusal: (count) => ({
+    concerns: ["C1 linearizable writes"],
+    leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits that are not known here`,
+  }),
+  watch: (count) => ({
+    concerns: OF_WATCHES,
+    leftOut:
+      `${counted(count, "watch", "watches")} that may rightly get no event, for example ` +
+      "because of an ACL",
+  }),
+  "subtree read": (count) => ({
+    concerns: ["C6 reads return only written values"],
+    leftOut: `${counted(count, "read")} of whole subtrees`,
+  }),
+  "write of Keeper": (count) => ({
+    concerns: OF_SEARCH,
+    leftOut: `${counted(count, "write")} whose answers do not say what they changed (no logs)`,
+  }),
+};
+
+function leftOutByReplay({ replay, hasLogs }: Checks): Caveat[] {
+  return [...(replay?.leftOut ?? [])].flatMap(([what, count]) => {
+    // Without logs, `believedErrors` has named the refusals.
+    const isNamedElsewhere = what === "event" || (what === "refusal" && !hasLogs);
+    return isNamedElsewhere ? [] : WORDS[what](count);
+  });
+}
+
+/** An event without a recorded watch is a violation, unless the record has missed the watch. */
+function eventsWithoutWatch({ replay }: Checks): Doubt[] {
+  const count = replay?.leftOut.get("event") ?? 0;
+  if (count === 0) return [];
+
+  const summary =
+    `No recorded watch explains ${counted(count, "event")}, but the history may lack that watch. ` +
+    "Record watch as true or false in each read, and number the requests from 1.";
+  return [{ reason: "not judged", summary, concerns: OF_WATCHES }];
+}
+
+/** The requests that no rule speaks of, counted by their names. */
+function otherRequests({ operations }: History): Caveat[] {
+  const names = operations.extra.flatMap(({ name }) => name ?? []);
+  const counts = rollups(
+    names,
+    ({ length }) => length,
+    (name) => name,
+  );
+  return counts.map(([name, count]) => ({ concerns: [], leftOut: `${count} × ${name}` }));
+}
+
+/** These fields only tie a history to the servers' logs. */
+const ONLY_FOR_LOGS = new Set(["xid", "startedAt"]);
+
+function omittedFields({ omissions }: History, { hasLogs }: Checks): Caveat[] {
+  const fields = [...omissions.fields].filter((field) => hasLogs || !ONLY_FOR_LOGS.has(field));
+  if (fields.length === 0) return [];
+
+  const names = fields.sort().join(", ");
+  return [{ concerns: [], leftOut: `what only the missing fields would show (${names})` }];
+}
+
+/** What follows from a tree that was not empty, or that other clients may have changed. */
+function unknownPast({ replay, earlier }: Checks): { doubts: Doubt[]; caveats: Caveat[] } {
+  if (earlier === null) {
+    const leftOut = "what other clients may have changed";
+    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
+  }
+  if (earlier.size === 0) return { doubts: [], caveats: [] };
+
+  const more = earlier.size > MAX_NAMED ? ` and ${earlier.size - MAX_NAMED} more` : "";
+  const names = `${[...earlier].slice(0, MAX_NAMED).join(", ")}${more}`;
+  if (replay !== null) {
+    const leftOut = `the state of ${names} before the history began`;
+    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
+  }
+
+  const summary =
+    `Some znodes are left out, because they may be older than the history: ${names}. ` +
+    "Record them from their creation on, or record the zxids.";
+  return { doubts: [{ reason: "not judged", summary, concerns: OF_SEARCH }], caveats: [] };
+}
+
+function leftOutByAlgorithms(
+  history: History,
+  checks: Checks,
+): { doubts: Doubt[]; caveats: Caveat[] } {
+  const { replay, search, hasLogs, ignoresZxids } = checks;
+  const doubts = (search?.undecided ?? [])
+    .slice(0, MAX_NAMED)
+    .map((summary): Doubt => ({ reason: "search too long", summary, concerns: OF_SEARCH }));
+  if (hasLogs && replay !== null) return { doubts, caveats: [] };
+
+  const ofKeeper = history.operations.countOfKeeper();
+  if (ofKeeper > 0 && replay === null) {
+    const summary =
+      `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, and the znodes that they ` +
+      "may have changed. They can be judged only if every answer has its zxid.";
+    doubts.push({ reason: "not judged", summary });
+    return { doubts, caveats: [] };
+  }
+
+  const past = unknownPast(checks);
+  doubts.push(...past.doubts);
+
+  const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
+  const caveats = [
+    ...past.caveats,
+    ...statsLeftOut(history.operations, checks),
+    ...believedErrors(history, checks),
+  ];
+
+  if (replay !== null) {
+    // The replay has judged the znodes that the search has skipped, but not their lost writes.
+    const leftOut = skipped.map((why) => `unanswered writes to some znodes (${why})`);
+    caveats.push(...leftOut.map((what) => ({ concerns: OF_SEARCH, leftOut: what })));
+    if (!replay.isPartial) caveats.push(...uncertainWatches(history, replay));
+    return { doubts, caveats };
+  }
+
+  const { zxid } = history.operations;
+  if (!ignoresZxids && countOf(history.operations, (i) => zxid[i]! > 0) > 0) {
+    const concerns = ["C1 linearizable writes", "C4 single system image"] as const;
+    caveats.push({ concerns, leftOut: "the order of the zxids (some answers lack theirs)" });
+  }
+
+  for (const why of skipped) {
+    const summary = `Some znodes are left out, because ${why}. Record them from their creation on.`;
+    doubts.push({ reason: "not judged", summary, concerns: OF_SEARCH });
+  }
+
+  for (const { concerns, leftOut } of onlyWithZxids(history)) {
+    if (ignoresZxids) {
+      caveats.push({ concerns, leftOut: `${leftOut} (zxids are ignored)` });
+    } else {
+      const summary = `Left out: ${leftOut}. They can be judged only if every answer has its zxid.`;
+      doubts.push({ reason: "not judged", summary, concerns });
+    }
+  }
+  return { doubts, caveats };
+}
+
+/** The operations and events that the search does not model. */
+function onlyWithZxids({ operations, events }: History): Caveat[] {
+  const { op, watch } = operations;
+  const watches = countOf(operations, (i) => watch[i] === 1 || op[i] === Op.addWatch);
+  const acls = countOf(operations, (i) => op[i] === Op.getACL || op[i] === Op.setACL);
+  const subtrees = countOf(operations, (i) => isSubtreeRead(op[i]!));
+
+  const caveats: Caveat[] = [];
+  if (subtrees > 0) caveats.push(WORDS["subtree read"](subtrees));
+  if (watches + events.length > 0) {
+    const parts = [counted(watches, "watch", "watches"), counted(events.length, "event")];
+    caveats.push({ concerns: OF_WATCHES, leftOut: parts.join(" and ") });
+  }
+  if (acls > 0) caveats.push({ concerns: OF_SEARCH, leftOut: counted(acls, "ACL request") });
+  return caveats;
+}
+
+/** Only the replay compares a whole Stat, and only if the Stat has all its fields. */
+function statsLeftOut(operations: Operations, { replay }: Checks): Caveat[] {
+  const hasOtherFields = (i: number): boolean => {
+    if (operations.stat[i]! >= 0) return replay === null;
+    return Object.keys(operations.partialStats.get(i) ?? {}).some((field) => field !== "version");
+  };
+  const why = replay === null ? "no zxids" : "the Stats are incomplete";
+  const leftOut = `the fields of Stats other than the version (${why})`;
+
+  const isOfRead = (i: number): boolean => isRead(operations.op[i]!);
+  const concerns: Property[] = [];
+  if (countOf(operations, (i) => hasOtherFields(i) && !isOfRead(i)) > 0) {
+    concerns.push("C1 linearizable writes");
+  }
+  if (countOf(operations, (i) => hasOtherFields(i) && isOfRead(i)) > 0) {
+    concerns.push("C4 single system image");
+  }
+  return concerns.length === 0 ? [] : [{ concerns, leftOut }];
+}
+
+/** The errors that count as "nothing has happened", although nobody has checked their reason. */
+function believedErrors({ operations }: History, { replay }: Checks): Caveat[] {
+  const { outcome, err, op } = operations;
+  const isBelieved = (i: number): boolean => {
+    if (outcome[i] !== Outcome.fail || op[i]! >= Op.auth || PASSING_ERRORS.has(err[i]!))
+      return false;
+    if (replay !== null && !replay.isPartial) return ERRORS_OF_SETTINGS.has(err[i]!);
+    return op[i] === Op.sync || !STATE_ERRORS.has(err[i]!);
+  };
+
+  const names = new Set(err.filter((_, i) => isBelieved(i)));
+  if (names.size === 0) return [];
+
+  const why = replay === null ? "no zxids" : "no logs";
+  const leftOut = `whether the errors ${[...names].join(", ")} were right (${why})`;
+  return [{ concerns: ["C1 linearizable writes"], leftOut }];
+}
+
+/** Without logs, nobody knows when a lost write or an expiry should have triggered a watch. */
+function uncertainWatches({ operations }: History, { timeline }: ReplayVerdict): Caveat[] {
+  const { op, watch, path, extra } = operations;
+  const count = countOf(operations, (i) => {
+    const isRecursive = extra[i]!.watches === "persistentRecursive";
+    const isWatch = watch[i] === 1 || op[i] === Op.addWatch;
+    return isWatch && timeline.uncertain.hidesChanges(path[i]!, isRecursive);
+  });
+  if (count === 0) return [];
+
+  const which = "on znodes that an unanswered write or an expiry may have changed (no logs)";
+  return [{ concerns: OF_WATCHES, leftOut: `${counted(count, "watch", "watches")} ${which}` }];
+}
+
+/** The number of answered operations that pass a test. */
+function countOf(operations: Operations, passes: (i: number) => boolean): number {
+  let count = 0;
+  for (let i = 0; i < operations.count; i++) if (passes(i) && operations.isAnswered(i)) count++;
+  return count;
+}

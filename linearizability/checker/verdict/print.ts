@@ -1,0 +1,157 @@
+/**
+ * Formats the judgement of a run for the terminal: one line per check with counts and times, the
+ * result for each guarantee, and the violations with their operations.
+ */
+
+import { formatRow } from "../../../src/cli/table.ts";
+import type { Judgement } from "../check-run.ts";
+import { counted, describeOp } from "../findings/describe.ts";
+import {
+  describeAlternatives,
+  isDocumented,
+  MODEL,
+  MODEL_IN_WORDS,
+  titleOf,
+} from "../findings/promises.ts";
+import { isRecordBroken, type Violation } from "../findings/violation.ts";
+import { describeExperience } from "../run/experience.ts";
+import { describeFigures } from "../run/figures.ts";
+import { describeFolds, foldViolations, type ViolationGroup } from "./folding.ts";
+import { guaranteesOf } from "./results.ts";
+
+const MAX_SHOWN_GROUPS = 10;
+
+/** The lines above the violations: what was checked, and the result for each guarantee. */
+export function headOf(judgement: Judgement): string[] {
+  const { violations, doubts, remarks } = judgement;
+  const broken = doubts.filter(isRecordBroken);
+
+  return [
+    ...checks(judgement).map(([name, what, ms]) => {
+      const took = ms === null ? "" : `  (${(ms / 1000).toFixed(1)} s)`;
+      return labelledLine(name, `${what}${took}`);
+    }),
+    ...remarks.map((remark) => labelledLine("remark", remark)),
+    ...program(judgement),
+    ...guarantees(judgement),
+    ...broken.map(({ reason, summary }) => `NO VERDICT, ${reason}: ${summary}`),
+    ...(broken.length > 0 && violations.length > 0
+      ? ["The part that was recorded already shows these violations:"]
+      : []),
+  ];
+}
+
+/**
+ * Each group of violations once, and then the doubts. `narratives` has the lines with which the
+ * report explains a group, by the group's first violation. Other groups are described briefly.
+ */
+export function findingLinesOf(
+  judgement: Judgement,
+  narratives: ReadonlyMap<Violation, readonly string[]>,
+): string[] {
+  const groups = foldViolations(judgement);
+  const shown = groups.slice(0, MAX_SHOWN_GROUPS).flatMap((group) => {
+    const { first } = group;
+    const isAllowed = judgement.manifest.promises === "zookeeper" && !isDocumented(first);
+    const lines = narratives.get(first) ?? describeBriefly(judgement, group);
+    return [
+      "",
+      `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(first)}`,
+      ...lines.map((line) => `  ${line}`),
+    ];
+  });
+
+  return [
+    ...shown,
+    ...(groups.length > MAX_SHOWN_GROUPS ? ["The report lists more violations."] : []),
+    ...(groups.length > 0 ? [""] : []),
+    ...judgement.doubts
+      .filter((doubt) => !isRecordBroken(doubt))
+      .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
+  ];
+}
+
+function program({ experience }: Judgement): string[] {
+  if (experience === null) return [];
+
+  const rows = describeExperience(experience).map((row) => formatRow(row, [20], { indent: 2 }));
+  return ["What the program went through:", ...rows];
+}
+
+function guarantees(judgement: Judgement): string[] {
+  return guaranteesOf(judgement).flatMap(({ heading, checked }) => [
+    `${heading}:`,
+    ...checked.map(({ name, evidence, result }) =>
+      formatRow([name, evidence, result], [20, 22], { indent: 2 }),
+    ),
+  ]);
+}
+
+export function labelledLine(label: string, text: string): string {
+  return formatRow([label, text], [8], { indent: 2 });
+}
+
+type Check = readonly [name: string, what: string, ms: number | null];
+
+function checks(judgement: Judgement): Check[] {
+  const { figures, replay, search, logs, traces, took, manifest } = judgement;
+  const lines: Check[] = [
+    ...(manifest.servers.length > 0 || manifest.command !== ""
+      ? [["system", manifest.system, null] as const]
+      : []),
+    ["model", `${MODEL}: ${MODEL_IN_WORDS}`, null],
+    ["history", describeFigures(figures), took.read],
+  ];
+
+  if (replay !== null) {
+    const source =
+      logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
+    lines.push([
+      "replay",
+      `of ${source}, in zxid order: ${replay.violations.length === 0 ? "valid" : "see below"}`,
+      took.replay,
+    ]);
+  }
+
+  if (search !== null) {
+    const size = `${counted(search.partitions, "group")} of znodes`;
+    lines.push([
+      "search",
+      `for a legal order of the values alone, in ${size}: ${search.result}`,
+      took.search,
+    ]);
+  }
+
+  if (traces !== null) lines.push(["traces", `${traces.result}: ${traces.summary}`, traces.took]);
+  return lines;
+}
+
+/** A group of violations in a few lines, without its title. */
+export function describeBriefly(judgement: Judgement, group: ViolationGroup): string[] {
+  const { summary, ops, expected, actual } = group.first;
+  const alternatives = describeAlternatives(group.first);
+
+  return [
+    summary,
+    ...(alternatives === null ? [] : [alternatives]),
+    ...(expected === undefined ? [] : [`expected ${expected}`]),
+    ...(actual === undefined ? [] : [`found    ${actual}`]),
+    ...ops.slice(0, 1).map((i) => describeOp(judgement.history.operations, i)),
+    ...locateInHistory(judgement, group.first),
+    ...describeFolds(judgement, group),
+  ];
+}
+
+/** Says where the history has the impossible operation; nothing if there is no such operation. */
+export function locateInHistory(
+  { history: { operations } }: Judgement,
+  { ops }: Violation,
+): string[] {
+  return ops.slice(0, 1).map((i) => {
+    const lines = [operations.invokeLine[i]!, operations.completeLine[i]!]
+      .filter((line) => line >= 0)
+      .map((line) => line + 1);
+    const place = `${lines.length > 1 ? "lines" : "line"} ${lines.join(" and ")}`;
+    return `The operation is in ${place} of the history.`;
+  });
+}

@@ -1,0 +1,210 @@
+/**
+ * Builds the table of guarantees that the terminal and the report show: for each guarantee, whether
+ * it held in a run, and on how many operations that result rests.
+ */
+
+import { groups, range } from "d3-array";
+import type { History } from "../../history/history.ts";
+import { isRead, isWrite, Op, Outcome } from "../../history/operations.ts";
+import type { Judgement } from "../check-run.ts";
+import { counted } from "../findings/describe.ts";
+import {
+  alternativesOf,
+  DOCUMENTED,
+  type Guarantee,
+  guaranteeOf,
+  MODEL,
+  STRONGER,
+  titleOf,
+  type Unit,
+} from "../findings/promises.ts";
+import type { Property } from "../findings/violation.ts";
+import { clientOf } from "../search/constraints.ts";
+import { createsEphemeral } from "../search/entries.ts";
+
+/**
+ * - holds: the rule was applied to everything that it speaks of, and nothing broke it.
+ * - possibly broken: a violation has several explanations, and this is not the one that names it.
+ * - partly checked, not checked: some or all of it was left out.
+ * - not exercised: the history has nothing that the rule speaks of.
+ * - undecided: nothing was found, but the run has another violation or is not sufficient evidence.
+ */
+type Status =
+  | "holds"
+  | "broken"
+  | "possibly broken"
+  | "partly checked"
+  | "not checked"
+  | "not exercised"
+  | "undecided";
+
+/** One row of the table. */
+export interface Checked extends Pick<Guarantee, "name" | "statement"> {
+  /** How much was checked: "1,234 writes". */
+  readonly evidence: string;
+  readonly status: Status;
+
+  /** The status with its reason, as it is printed. */
+  readonly result: string;
+}
+
+/** These units are counted in the history, so that zero means that there was nothing to check. */
+const OF_HISTORY: readonly Unit[] = ["watch events", "syncs", "digests"];
+
+/** The result for each guarantee, under two headings. */
+export function guaranteesOf(
+  judgement: Judgement,
+): { readonly heading: string; readonly checked: Checked[] }[] {
+  const counts = countsOf(judgement);
+  const checked = (guarantee: Guarantee): Checked => {
+    const { name, statement, unit } = guarantee;
+    const [status, result] = resultOf(judgement, guarantee, counts[unit]);
+
+    const hasEvidence = counts[unit] > 0 && status !== "not checked";
+    const evidence = hasEvidence ? counted(counts[unit], unit.slice(0, -1)) : "";
+    return { name, statement, evidence, status, result };
+  };
+
+  const aside = judgement.manifest.promises === "zookeeper" ? " (not part of this verdict)" : "";
+  return [
+    { heading: "What ZooKeeper documents", checked: DOCUMENTED.map(checked) },
+    { heading: `What only Zoetrope promises${aside}`, checked: STRONGER.map(checked) },
+  ];
+}
+
+/** @param count how many of the guarantee's units the run has */
+function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [Status, string] {
+  const { violations, doubts, caveats, verdict, replay, logs, traces } = judgement;
+  const isConcerned = (properties: readonly Property[]): boolean =>
+    properties.some((property) => guaranteeOf(property) === guarantee);
+
+  const found = violations.filter(({ property }) => guaranteeOf(property) === guarantee);
+  if (found.length > 0) {
+    // The replay lists only the first violations of each anomaly, but counts all.
+    const anomalies = [...new Set(found.map(({ anomaly }) => anomaly))].map((anomaly) => {
+      const listed = found.filter((violation) => violation.anomaly === anomaly).length;
+      return `${Math.max(listed, replay?.counts.get(anomaly) ?? 0)} × ${anomaly}`;
+    });
+    return ["broken", `BROKEN: ${anomalies.join(", ")}`];
+  }
+
+  const ambiguous = violations.find((violation) => alternativesOf(violation).includes(guarantee));
+  if (ambiguous !== undefined) {
+    const other = guaranteeOf(ambiguous.property).name;
+    return ["possibly broken", `POSSIBLY BROKEN, instead of ${other}`];
+  }
+
+  const { needs, unit } = guarantee;
+  const has = {
+    zxids: replay !== null,
+    logs: replay !== null && logs !== null,
+    traces: traces !== null && traces.result !== "not judged",
+  };
+  const doubt = doubts.find(({ concerns }) => concerns !== undefined && isConcerned(concerns));
+  const leftOut = caveats.filter(({ concerns }) => isConcerned(concerns));
+  const isLeftOut = doubt !== undefined || leftOut.length > 0;
+
+  const hasNothingToCheck = count === 0 && OF_HISTORY.includes(unit) && !isLeftOut;
+  if (needs !== undefined && !has[needs] && !hasNothingToCheck) {
+    return ["not checked", `not checked: no ${needs}`];
+  }
+  if (count === 0 && (unit !== "watch events" || !isLeftOut)) {
+    return ["not exercised", "not exercised"];
+  }
+
+  if (doubt !== undefined) return ["partly checked", `partly checked: ${doubt.summary}`];
+  if (verdict === "violation") {
+    // The replay goes on after a violation, but the search does not.
+    const isComplete = has.logs && needs !== "traces";
+    return ["undecided", isComplete ? "nothing found" : "undecided, because of the violation"];
+  }
+  if (doubts.some(({ concerns }) => concerns === undefined)) {
+    return ["undecided", "nothing found, but the run is in doubt"];
+  }
+
+  if (leftOut.length === 0) return ["holds", "holds"];
+  const what = leftOut.map((caveat) => caveat.leftOut).join("; ");
+  return ["partly checked", `partly checked: all but ${what}`];
+}
+
+/** The verdict as one line, which also says what it does not cover. */
+export function describeVerdict(judgement: Judgement): string {
+  const { verdict, violations, doubts } = judgement;
+  const [first] = violations;
+
+  if (verdict === "violation") {
+    const others = alternativesOf(first!).map(({ name }) => name);
+    const instead = others.length === 0 ? "" : ` (or else of ${others.join(", or of ")})`;
+    return `violation of ${titleOf(first!)}${instead}`;
+  }
+  if (verdict === "unknown") {
+    const { reason, summary, concerns } = doubts[0]!;
+    return concerns === undefined ? `unknown, ${reason}` : `unknown, ${reason}. ${summary}`;
+  }
+
+  const lacks = first === undefined ? "" : `; it lacks Zoetrope's ${titleOf(first)}`;
+  const leftOut = describeLeftOut(judgement);
+  return `valid under ${MODEL}${lacks}${leftOut === null ? "" : `. ${leftOut}`}`;
+}
+
+/** A sentence about all that the verdict does not cover; null if it covers everything. */
+export function describeLeftOut(judgement: Judgement): string | null {
+  const [documented, stronger] = guaranteesOf(judgement);
+  const counts =
+    judgement.manifest.promises === "zookeeper" ? [documented!] : [documented!, stronger!];
+  const unchecked = counts
+    .flatMap(({ checked }) => checked)
+    .filter(({ status }) => status === "not checked");
+
+  const byReason = groups(unchecked, ({ result }) => result.replace("not checked: ", ""));
+  const parts = [
+    ...judgement.caveats.map(({ leftOut }) => leftOut),
+    ...byReason.map(([why, rows]) => `${rows.map(({ name }) => name).join(", ")} (${why})`),
+  ];
+  return parts.length === 0 ? null : `Not checked: ${parts.join("; ")}.`;
+}
+
+function countsOf({ history, replay, manifest }: Judgement): Record<Unit, number> {
+  const { operations, events, digests } = history;
+  const answered = operations.op
+    .subarray(0, operations.count)
+    .filter((_, i) => operations.isAnswered(i));
+  const sessions = operations.session
+    .subarray(0, operations.count)
+    .filter((_, i) => operations.outcome[i] === Outcome.ok);
+
+  return {
+    operations: answered.length,
+    writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
+    reads: answered.filter(isRead).length,
+    multis: answered.filter((op) => op === Op.multi || op === Op.keeperMulti).length,
+    syncs: syncsOf(history, { hasZxids: replay !== null }),
+    "watch events": events.length,
+    "ephemeral nodes": range(operations.count).filter(
+      (i) => operations.outcome[i] === Outcome.ok && createsEphemeral(operations, i),
+    ).length,
+    sessions: new Set(sessions).size,
+    transactions: replay?.log?.count ?? 0,
+    digests: digests.length,
+    servers: manifest.servers.length,
+  };
+}
+
+/** The syncs that prove something. Without its zxid, a sync does so only by a read after it. */
+function syncsOf({ operations }: History, { hasZxids }: { readonly hasZxids: boolean }): number {
+  const unread = new Set<number>();
+  let syncs = 0;
+  let followed = 0;
+
+  for (let i = 0; i < operations.count; i++) {
+    if (!operations.isAnswered(i)) continue;
+
+    if (operations.op[i] === Op.sync) {
+      syncs++;
+      unread.add(clientOf(operations, i));
+    } else if (isRead(operations.op[i]!) && unread.delete(clientOf(operations, i))) {
+      followed++;
+    }
+  }
+  return hasZxids ? syncs : followed;
+}
