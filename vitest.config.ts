@@ -49,7 +49,6 @@ const PROJECTS = {
   slow: [
     "model-tests/**/*.test.ts",
     "linearizability/{checker/self-test,traces}/**/*.test.ts",
-    "linearizability/checker/self-test/legal.test.ts",
     "linearizability/report/{excerpt,minimise}.test.ts",
     "bench/comparison/compare.test.ts",
     "scripts/mutants/{changed,invariants}.test.ts",

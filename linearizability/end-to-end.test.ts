@@ -230,7 +230,7 @@ describe("a run of real processes, its leader killed", () => {
     expect(status).toBe(1);
   });
 
-  test("stays free of violations whichever fields are erased, and wherever it begins", () => {
+  test("stays free of violations whichever fields are erased", () => {
     const { manifest, logs } = judge(original);
     const options = { ...manifest, logs, budgets: [1000], diagnoses: false };
     assertRobustVerdict(linesIn(original), (history) => checkHistory(history, options), {

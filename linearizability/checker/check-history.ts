@@ -8,15 +8,10 @@
  *
  * They share no code, so that an error in one is revealed by the other. If the search finds no
  * order, the diagnosis (`diagnosis/`) names the guarantee that is broken.
- *
- * Both first assume that the history is the whole story. If that leads to a violation, and the
- * history shows that it is not the whole story, it is judged again with fewer assumptions.
  */
-import { parentOf } from "../../spec/models/znode-tree.ts";
-import type { History } from "../history/history.ts";
+import { type History, hasAllWrites } from "../history/history.ts";
 import { isOutOfBand, Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
-import { earlierZnodes, mayExplain } from "./earlier-znodes.ts";
 import { guaranteeOf, isDocumented } from "./findings/promises.ts";
 import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./findings/violation.ts";
 import { STALE_READ } from "./replay/real-time.ts";
@@ -32,12 +27,6 @@ export type Result = "valid" | "violation" | "unknown";
 export interface CheckOptions extends ReplayOptions {
   /** Runs only one of the algorithms. If answers have no zxids, that is always the search. */
   readonly only?: "replay" | "search" | undefined;
-
-  /** Whether it is known that the history's znodes did not exist before it. */
-  readonly beginsEmpty?: boolean | undefined;
-
-  /** Whether other clients may have changed the recorded clients' znodes, before and meanwhile. */
-  readonly isShared?: boolean | undefined;
 
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
@@ -78,111 +67,15 @@ export interface Verdict {
 
 /** Judges a history. Whether enough happened in it to prove anything is checked in `figures.ts`. */
 export function checkHistory(history: History, options: CheckOptions): Verdict {
-  const { fields, guessedField, guessedArguments } = history.omissions;
-  const withoutLogs = { ...options, logs: null };
-  if (options.isShared && options.only !== "search")
-    return judgeAmongStrangers(history, withoutLogs);
-
-  // Such a history gets a second round, so a violation of the first one needs no diagnosis.
-  const isIncomplete =
-    guessedField !== null || guessedArguments.size > 0 || history.beginning === "cut off";
-  const first = judge(history, isIncomplete ? { ...options, diagnoses: false } : options);
-  const [suspected] = first.violations;
-  if (suspected === undefined) return first;
-
-  // If it is not even certain who has sent what, no second round can help.
-  if (guessedField !== null) {
-    const unjudged = { ...first, violations: [], replay: null, search: null };
-    return withDoubt(unjudged, suspected, ...aboutField(guessedField));
-  }
-
-  if (guessedArguments.size > 0) {
-    const second = judgeAllBut(new Set(guessedArguments.keys()), history, withoutLogs);
-    return withDoubt(second, suspected, ...aboutField([...guessedArguments.values()][0]!));
-  }
-
-  if (history.beginning === "cut off") {
-    const cause = "its beginning is missing";
-    const advice = "Record it from the start, and number its requests from 1.";
-    return withDoubt(judgeAmongStrangers(history, withoutLogs), suspected, cause, advice);
-  }
-
-  if (options.logs !== null) {
-    const lacking = FIELDS_FOR_LOGS.find((field) => fields.has(field));
-    if (lacking === undefined) return first;
-    return withDoubt(checkHistory(history, withoutLogs), suspected, ...aboutField(lacking));
-  }
-
-  const earlier = options.beginsEmpty ? new Set<string>() : earlierZnodes(history);
-  if (!mayExplain(history, earlier, first.violations)) return first;
-  return judge(history, { ...options, lacks: "its past" }, earlier);
-}
-
-function aboutField(field: string): [cause: string, advice: string] {
-  return [`some lines leave out the field ${field}`, "Record that field in every line."];
-}
-
-/** Judges a history without the answers about some znodes and their parents. */
-function judgeAllBut(paths: ReadonlySet<string>, history: History, options: CheckOptions): Verdict {
-  const verdict =
-    history.beginning === "cut off"
-      ? judgeAmongStrangers(history, options)
-      : judge(
-          history,
-          { ...options, lacks: "writes" },
-          new Set([...paths, ...earlierZnodes(history)]),
-        );
-
-  const concerned = new Set([...paths].flatMap((path) => [path, parentOf(path)]));
-  const violations = verdict.violations.filter(({ path = "" }) => !concerned.has(path));
-  return { ...verdict, violations };
-}
-
-/** Without these fields, a request cannot be told from the others among the txns of a log. */
-const FIELDS_FOR_LOGS = ["session", "xid", "conn"];
-
-/** Judges a history in which any znode may have changed unrecorded. No search can do that. */
-function judgeAmongStrangers(history: History, options: CheckOptions): Verdict {
-  const only = options.only === "search" ? "search" : "replay";
-  return judge(history, { ...options, only, lacks: "writes" }, null);
-}
-
-/** Says that a violation was found only under an assumption, unless another one is certain. */
-function withDoubt(verdict: Verdict, suspected: Violation, cause: string, advice: string): Verdict {
-  if (verdict.violations.length > 0) return verdict;
-
-  const summary =
-    `The history cannot be judged, because ${cause}. ${advice} ` +
-    `If nothing were missing, this would be a violation: ${suspected.summary}`;
-  return {
-    ...verdict,
-    verdict: "unknown",
-    doubts: [{ reason: "not judged", summary }, ...verdict.doubts],
-  };
-}
-
-/**
- * Runs both algorithms once.
- * @param earlier the znodes that may have existed before the history began; null: any may have
- */
-function judge(
-  history: History,
-  options: CheckOptions,
-  earlier: ReadonlySet<string> | null = new Set(),
-): Verdict {
-  const { logs, budgets = BUDGETS, progress = () => {} } = options;
+  const { budgets = BUDGETS, progress = () => {} } = options;
+  const logs = canUseLogs(history) ? options.logs : null;
 
   // The search can take hours, unless the load was written to suit it.
   const asked = options.only ?? (options.hasProgram ? "replay" : undefined);
   const only = hasZxids(history) ? asked : "search";
 
-  // Without logs, the replay takes the effects of writes from their answers. Those of Keeper's
-  // writes do not say whether anything has changed.
-  const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
-  const lacks = hidesEffects ? "writes" : options.lacks;
-
   const startedAt = performance.now();
-  const replay = only === "search" ? null : checkByReplay(history, { ...options, lacks });
+  const replay = only === "search" ? null : checkByReplay(history, { ...options, logs });
   const replayDoneAt = performance.now();
   if (replay !== null) {
     progress(`the replay is done after ${((replayDoneAt - startedAt) / 1000).toFixed(1)} s`);
@@ -196,10 +89,9 @@ function judge(
     progress,
     merges: replay === null || logs === null,
     triesZxids: replay !== null && logs === null && !isViolated,
-    earlier: earlier ?? new Set<string>(),
   };
   const search =
-    only === "replay" || earlier === null ? null : checkBySearch(history, searchOptions);
+    only === "replay" || !hasAllWrites(history) ? null : checkBySearch(history, searchOptions);
 
   const describe = options.diagnoses === false ? undiagnosed : diagnose;
   const ofSearch = search?.stuck ? [describe(history, search.stuck)] : [];
@@ -215,7 +107,6 @@ function judge(
     search,
     hasLogs: logs !== null,
     ignoresZxids,
-    earlier,
   });
   const doubts = [...(replay?.doubts ?? []), ...leftOut.doubts];
   if (search?.result === "valid" && searchOptions.merges && violations.length === 0) {
@@ -246,6 +137,12 @@ function judge(
     search,
     took: { replay: replayDoneAt - startedAt, search: searchDoneAt - replayDoneAt },
   };
+}
+
+/** Whether the history says enough to find each of its requests among the txns of a log. */
+export function canUseLogs(history: History): boolean {
+  const lacksField = ["session", "xid", "conn"].some((field) => history.omitted.has(field));
+  return hasAllWrites(history) && !lacksField;
 }
 
 /** The replay's rules that compare an answer with the tree, and do not know why they differ. */

@@ -10,7 +10,7 @@ import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
-import { checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
+import { canUseLogs, checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { isDocumented } from "./findings/promises.ts";
 import type { Doubt } from "./findings/violation.ts";
 import { causesFirst, isRecordBroken } from "./findings/violation.ts";
@@ -78,8 +78,8 @@ export function checkRecorded(
 
   // If the record is incomplete, the rest is judged only by the clients' view, which the missing
   // part could not refute.
-  let logs =
-    box === "white" && folder !== null && broken === null ? logsOf(folder, manifest) : null;
+  const usesLogs = box === "white" && broken === null && canUseLogs(history);
+  let logs = usesLogs && folder !== null ? logsOf(folder, manifest) : null;
 
   // In a shared ensemble, the first operation has created the run's root znode. Logs that lack this
   // txn are not the logs of this run.

@@ -93,7 +93,9 @@ export interface RunResult {
 export async function run(options: RunOptions): Promise<RunResult> {
   const { plan, directory, signal, say } = options;
   const { system } = plan;
-  const recorder = new Recorder(REAL_TIME);
+  const recorder = new Recorder(REAL_TIME, {
+    isShared: system.kind === "given" && plan.program !== undefined,
+  });
   const skipped: string[] = [];
 
   // What cannot run here is skipped, and the history says so.
@@ -407,7 +409,6 @@ function manifest(
     // The settings of a given ensemble are not known.
     ...(given && { localSessions: true, tickTimeMs: 2000 }),
     ...(given && !plan.program && { root: given.sandbox.root }),
-    ...(system.kind === "given" && plan.program ? { isShared: true } : { beginsEmpty: true }),
     ...(plan.program && { hasProgram: true }),
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
     ...(system.kind === "zoetrope" && {

@@ -33,7 +33,7 @@
  * (values.ts); null differs from empty. Paths are as on the wire, so they include a client's
  * chroot.
  *
- * A file may leave out the fields that its recorder does not know. `omitted-fields.ts` fills them
+ * A file may leave out the fields that its recorder does not know. `optional-fields.ts` fills them
  * in before these schemas see a line.
  */
 
@@ -113,15 +113,6 @@ export const RunManifest = S.Struct({
    * The znode below which the run has stayed, in an ensemble that has other data and clients too.
    */
   root: S.optional(S.String),
-
-  /** Whether the recorded clients have worked in a new tree, or below a new znode. */
-  beginsEmpty: S.optional(S.Boolean),
-
-  /**
-   * Whether the recorded clients have worked among znodes that existed before, and that other
-   * clients may have changed meanwhile.
-   */
-  isShared: S.optional(S.Boolean),
 
   /** Whether the load has come from somebody's program, and not from the workloads. */
   hasProgram: S.optional(S.Boolean),
@@ -407,7 +398,15 @@ export const Header = S.Struct({
   /** Wall clock in ms since 1970 at t = 0, to compare with the times in txns. */
   startedAt: S.NonNegative,
 
-  /** The recorder writes every argument. So one that is missing is unknown, and has no default. */
+  /** Whether the recorded clients work in a new tree, or below a new znode. Default: true. */
+  beginsEmpty: optional(S.Boolean),
+
+  /** Whether clients that are not recorded may change the same znodes. Default: false. */
+  hasOtherWriters: optional(S.Boolean),
+
+  /**
+   * The recorder writes every argument. So one that is missing is a mistake, and has no default.
+   */
   complete: optional(S.Boolean),
 }).annotations({ identifier: "the header of a history" });
 

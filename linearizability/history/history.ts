@@ -10,18 +10,6 @@ import type { Operations } from "./operations.ts";
 /** A record together with its line number in the history file, counted from 0. */
 export type WithLine<T> = T & { readonly line: number };
 
-/** What the lines of a history have left out (omitted-fields.ts). */
-export interface Omissions {
-  /** The names of the fields that at least one line leaves out. */
-  readonly fields: ReadonlySet<string>;
-
-  /** The name of a field whose filled-in value may be wrong anywhere; null if there is none. */
-  readonly guessedField: string | null;
-
-  /** By path: an argument whose default an answer about that znode has contradicted. */
-  readonly guessedArguments: ReadonlyMap<string, string>;
-}
-
 export interface History {
   /** The clients' requests with their answers, in the order of the requests. */
   readonly operations: Operations;
@@ -47,13 +35,12 @@ export interface History {
   /** false if the file has no times. They are then made up from the order of its lines. */
   readonly hasTimes: boolean;
 
-  readonly omissions: Omissions;
+  /** The names of the optional fields that the file leaves out (optional-fields.ts). */
+  readonly omitted: ReadonlySet<string>;
 
-  /**
-   * Whether the history has the first requests of its recording. "doubtful": its ids begin above 1,
-   * but nothing else speaks against that.
-   */
-  readonly beginning: "whole" | "doubtful" | "cut off";
+  /** What the header says of the tree (format.ts). */
+  readonly beginsEmpty: boolean;
+  readonly hasOtherWriters: boolean;
 
   /** Time of the last line in µs. */
   readonly endedAt: number;
@@ -66,4 +53,9 @@ export interface History {
    * of lines differs from the count in the `end` line.
    */
   readonly ending: "whole" | "cut off" | "lines missing";
+}
+
+/** Whether every write to the history's znodes is in the history. */
+export function hasAllWrites({ beginsEmpty, hasOtherWriters }: History): boolean {
+  return beginsEmpty && !hasOtherWriters;
 }

@@ -19,7 +19,7 @@ function read(text: string): History {
 }
 
 /** All fields of every operation, and the other lists. */
-function contents({ operations, omissions: _, ...rest }: History): unknown {
+function contents({ operations, omitted: _, ...rest }: History): unknown {
   const columns = Array.from({ length: operations.count }, (_, i) => {
     const {
       id,

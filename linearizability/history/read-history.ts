@@ -23,8 +23,8 @@ import {
 } from "./format.ts";
 import type { History, WithLine } from "./history.ts";
 import { HistoryError } from "./history-error.ts";
-import { OmittedFields } from "./omitted-fields.ts";
 import { OPS, Op, Operations, Outcome } from "./operations.ts";
+import { OptionalFields } from "./optional-fields.ts";
 
 /**
  * Minimum size of an operation's two lines, to estimate the number of operations: columns that are
@@ -83,7 +83,7 @@ class HistoryReader {
   readonly #file: string;
   readonly #needsHeader: boolean;
   readonly #builder: HistoryBuilder;
-  readonly #omitted = new OmittedFields();
+  readonly #optional = new OptionalFields((field, problem) => this.#refuse(field, problem));
   readonly #problems: string[] = [];
 
   /** The requests that have no completion yet, by id: the name of the operation, if it is known. */
@@ -91,11 +91,6 @@ class HistoryReader {
 
   /** After a line that is no JSON, a request or a completion may be missing. */
   #hasLostLine = false;
-
-  /** The id of the first request, and the lines before it that end requests. */
-  #firstId: unknown;
-  readonly #earlyCompletions: { readonly id: unknown; readonly problem: string }[] = [];
-  #hasLostBeginning = false;
 
   #lineNumber = 0;
   #latestUs = 0;
@@ -123,47 +118,18 @@ class HistoryReader {
   }
 
   finish(): History {
-    const orphans = this.#earlyCompletions.filter(({ id }) => !this.#isBeforeFirst(id));
-    const problems = [...orphans.map(({ problem }) => problem), ...this.#problems];
-    if (problems.length > 0) throw new HistoryError(problems);
+    if (this.#problems.length > 0) throw new HistoryError(this.#problems);
 
     const history = this.#builder.finish();
-    const { hasTimes, omissions } = this.#omitted;
+    const { omitted } = this.#optional;
+    const hasTimes = !omitted.has("t");
 
     // Times that were filled in cannot be compared with those of the servers' clocks.
-    const startedAt = omissions.fields.has("t") ? 0 : history.startedAt;
-    const beginning = this.#hasLostBeginning ? "cut off" : history.beginning;
-    return { ...history, hasTimes, omissions, startedAt, beginning };
-  }
-
-  /** Whether a request with this id may have been cut off with the beginning of the file. */
-  #isBeforeFirst(id: unknown): boolean {
-    return typeof id === "number" && typeof this.#firstId === "number" && id < this.#firstId;
-  }
-
-  /** Whether the line ends a request that was cut off. Before the first request, it may do so. */
-  #endsMissingRequest(value: unknown): boolean {
-    const { kind, id } = (value ?? {}) as Record<string, unknown>;
-    if (kind === "invoke") this.#firstId ??= id;
-
-    const isCompletion = kind === "ok" || kind === "fail" || kind === "info";
-    if (!isCompletion || id === undefined || this.#open.has(id) || this.#hasLostLine) return false;
-    if (this.#firstId !== undefined) return this.#isBeforeFirst(id);
-
-    const problem = noOperationWith(id);
-    const { message } = new FileFormatError(this.#file, this.#lineNumber, "id", problem);
-    this.#earlyCompletions.push({ id, problem: message });
-    return true;
+    return { ...history, hasTimes, omitted, startedAt: hasTimes ? history.startedAt : 0 };
   }
 
   #read(value: unknown): void {
-    if (this.#endsMissingRequest(value)) {
-      this.#hasLostBeginning = true;
-      this.#builder.skipBlankLine();
-      return;
-    }
-
-    this.#omitted.fillIn(value);
+    this.#optional.fillIn(value, this.#lineNumber);
     const line =
       this.#lineNumber === 1 && this.#needsHeader
         ? this.#decode(Header, value)
@@ -279,7 +245,8 @@ class HistoryBuilder {
   #blankLines = 0;
   #startedAt = 0;
   #endedAt = 0;
-  #isComplete = false;
+  #beginsEmpty = true;
+  #hasOtherWriters = false;
   #ending: History["ending"] = "cut off";
 
   /** `expected`: upper estimate of the number of operations. */
@@ -301,7 +268,8 @@ class HistoryBuilder {
     switch (line.kind) {
       case "header":
         this.#startedAt = line.startedAt;
-        this.#isComplete = line.complete ?? false;
+        this.#beginsEmpty = line.beginsEmpty ?? true;
+        this.#hasOtherWriters = line.hasOtherWriters ?? false;
         return;
       case "invoke":
         return this.#addRequest(line, at);
@@ -361,30 +329,13 @@ class HistoryBuilder {
       digests: this.#digests,
       startedAt: this.#startedAt,
       hasTimes: true,
-      omissions: { fields: new Set(), guessedField: null, guessedArguments: new Map() },
-      beginning: this.#beginning(),
+      omitted: new Set(),
+      beginsEmpty: this.#beginsEmpty,
+      hasOtherWriters: this.#hasOtherWriters,
       endedAt: this.#endedAt,
       lines: this.#lines,
       ending: this.#ending,
     };
-  }
-
-  #beginning(): History["beginning"] {
-    const { count, id, xid, session, sessions } = this.#operations;
-
-    // A complete recorder shows each session connecting.
-    const connected = new Set([0]);
-    for (const line of this.#connections) {
-      const isBeginning = !["disconnected", "closed", "vanished"].includes(line.state);
-      if (isBeginning) connected.add(sessions.index(line.session));
-    }
-    const hasOlderSession = session.subarray(0, count).some((index) => !connected.has(index));
-    if (this.#isComplete && hasOlderSession) return "cut off";
-
-    // Recorders number requests from 0 or 1. In a history written by hand, any ids are usual.
-    if (count === 0 || id.subarray(0, count).some((number) => number <= 1)) return "whole";
-    const isRecorded = this.#isComplete || this.#connections.length > 0 || xid[0]! > 1;
-    return isRecorded ? "cut off" : "doubtful";
   }
 
   #addRequest(line: Invoke, at: number): void {

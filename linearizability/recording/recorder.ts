@@ -44,7 +44,8 @@ export class Recorder {
   #nextProc = 1;
   #nextFault = 1;
 
-  constructor(time: Time) {
+  /** @param isShared whether the clients work among znodes that others have made, and may change */
+  constructor(time: Time, { isShared = false } = {}) {
     this.#time = time;
     this.#startedMs = time.nowMs();
     this.write({
@@ -52,6 +53,8 @@ export class Recorder {
       format: HISTORY_FORMAT,
       version: HISTORY_VERSION,
       startedAt: time.wallMs(),
+      beginsEmpty: !isShared,
+      hasOtherWriters: isShared,
       complete: true,
     });
   }

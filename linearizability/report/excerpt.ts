@@ -302,7 +302,7 @@ function unconditional({ op, args, created = args.path }: Part): SubOperation {
 
 /** How much of an operation the excerpt keeps. */
 interface Detail {
-  /** Its id in the excerpt. The ids begin at 1, or the beginning would seem to be missing. */
+  /** Its id in the excerpt. */
   readonly id: number;
 
   /** Whether its conditions and Stats are kept. */

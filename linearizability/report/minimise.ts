@@ -77,8 +77,6 @@ export function minimise(
     const { violations } = checkHistory(historyOf(lines), {
       ...options,
       logs: null,
-      // The excerpt must prove the violation without the manifest of its run.
-      beginsEmpty: false,
       budgets: [SEARCH_BUDGET],
       diagnoses: false,
     });

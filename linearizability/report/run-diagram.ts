@@ -5,8 +5,8 @@
 
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/findings/describe.ts";
-import { isMadeUp } from "../history/omitted-fields.ts";
 import { Outcome } from "../history/operations.ts";
+import { isMadeUp } from "../history/optional-fields.ts";
 import { type Explanation, hex } from "./explain.ts";
 import { formatMoment } from "./numbers.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";

@@ -80,7 +80,10 @@ describe.skipIf(!isInstalled)(
       expect([...sent]).toEqual(expect.arrayContaining(wanted));
       expect(readFileSync(run.historyFile, "utf8")).not.toContain("correct-horse-battery");
 
-      const shared = checkHistory(history, { ...run.manifest, logs: null, isShared: true });
+      const shared = checkHistory(
+        { ...history, hasOtherWriters: true },
+        { ...run.manifest, logs: null },
+      );
       expect([...shared.violations, ...shared.doubts]).toEqual([]);
     });
 

@@ -247,8 +247,8 @@ function reasonOf(
 
   // The missed write, the other parts of its multi, and all that has followed it.
   const later = writes.slice(writes.findIndex(({ op }) => op === missed.op));
-  const seenBy = (isReplay: (i: number) => boolean): Reason | null => {
-    const reads = ops.filter((i) => isRead(operations.op[i]!) && i !== culprit && isReplay(i));
+  const seenBy = (isReader: (i: number) => boolean): Reason | null => {
+    const reads = ops.filter((i) => isRead(operations.op[i]!) && i !== culprit && isReader(i));
     for (const read of reads.slice(-MAX_EARLIER_READS).reverse()) {
       const write = writes.findLast((effect) => shows(operations, read, effect));
       if (write !== undefined && later.includes(write)) return { kind: "seen", read, write };

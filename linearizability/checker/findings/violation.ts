@@ -140,7 +140,15 @@ export function isRecordBroken({ reason }: Doubt): boolean {
 }
 
 /** What the replay may meet and be unable to judge. left-out.ts has the words for each. */
-export type LeftOut = "refusal" | "watch" | "event" | "subtree read" | "write of Keeper";
+export type LeftOut =
+  | "refusal"
+  | "config watch"
+  | "forbidden watch"
+  | "restored watch"
+  | "partly removed watch"
+  | "event"
+  | "subtree read"
+  | "write of Keeper";
 
 /** Maximum number of violations that are kept per anomaly. */
 const MAX_PER_ANOMALY = 20;

@@ -40,7 +40,7 @@ export function checkOverdueSessions(
   findings: Findings,
 ): void {
   // A time that was filled in may be far too early.
-  if (history.omissions.fields.has("t")) return;
+  if (!history.hasTimes) return;
   const gone = goneClients(history);
 
   // A local session has no txns and no ephemeral nodes, so its end cannot be observed.

@@ -1,8 +1,7 @@
 /**
- * The replay, one of the checker's two algorithms (A; reports call it the replay). Every reply of
- * ZooKeeper carries a zxid, so the servers themselves state the order of the operations. That order
- * is a replay: it only has to be verified, not searched for. This takes O(n log n) for a whole
- * history with all znodes.
+ * The replay, one of the checker's two algorithms. Every reply of ZooKeeper carries a zxid, so the
+ * servers themselves state the order of the operations. That order only has to be verified, not
+ * searched for. This takes O(n log n) for a whole history with all znodes.
  *
  * This file builds the order (the timeline) and runs rules 1 to 11 of
  * docs/evidence/history-checker.md, which the other files of this folder implement.
@@ -57,13 +56,6 @@ export interface ReplayOptions {
   /** The znode below which the run has stayed, if the ensemble has other users too. */
   readonly root?: RunManifest["root"];
 
-  /**
-   * What the history may lack. It is then judged without logs, by partial-replay.ts.
-   * - "its past": znodes may be older than its first line, but all later requests are there.
-   * - "writes": any znode may have changed at any time without a recorded request.
-   */
-  readonly lacks?: "its past" | "writes" | undefined;
-
   /** Whether the load is somebody's program, which may run into any limit of the servers. */
   readonly hasProgram?: boolean | undefined;
 }
@@ -99,11 +91,15 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
     tickTimeMs,
     syncLimitTicks = 5,
     localSessions = false,
-    lacks,
     hasProgram = false,
     juteMaxBuffer = DEFAULT_JUTE_MAX_BUFFER,
   } = options;
-  const isPartial = lacks !== undefined;
+
+  // Without logs, the effects of writes are taken from their answers. Those of Keeper's writes do
+  // not say whether anything has changed, so they are like the writes of somebody else.
+  const hidesEffects = logs === null && history.operations.countOfKeeper() > 0;
+  const hasOtherWriters = history.hasOtherWriters || hidesEffects;
+  const isPartial = hasOtherWriters || !history.beginsEmpty;
   const findings = new Findings();
 
   // The reference tree does not know the limits of the servers, for which they say BADARGUMENTS.
@@ -132,7 +128,7 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
   const evidence = { history, timeline, reads, logins, findings };
   const access = logs === null ? undefined : options.access;
   const doubts = isPartial
-    ? checkPartialHistory(evidence, { hasOtherWriters: lacks === "writes" })
+    ? checkPartialHistory(evidence, { hasOtherWriters })
     : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root, believed });
 
   // Rules 10 and 11: sessions, and the invariants of the specification.

@@ -7,7 +7,7 @@ import type { Change } from "../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
-import { isRead, Op } from "../../history/operations.ts";
+import { Op } from "../../history/operations.ts";
 import type { HiddenTxns } from "./hidden-txns.ts";
 import type { Timeline } from "./timeline.ts";
 import type { UncertainState } from "./uncertain-state.ts";
@@ -35,20 +35,15 @@ export class WatchedChanges {
   readonly hidden: HiddenTxns | null;
 
   /** Prepares for all watches in the history. */
-  constructor(
-    { operations, omissions }: History,
-    { uncertain }: Timeline,
-    hidden: HiddenTxns | null,
-  ) {
+  constructor({ operations }: History, { uncertain }: Timeline, hidden: HiddenTxns | null) {
     this.#uncertain = uncertain;
     this.hidden = hidden;
-    const mayWatch = (i: number) => omissions.fields.has("watch") && isRead(operations.op[i]!);
 
     for (let i = 0; i < operations.count; i++) {
       const { watches, restored } = operations.extra[i]!;
       if (operations.op[i] === Op.addWatch && watches === "persistentRecursive") {
         this.#below.set(operations.path[i]!, []);
-      } else if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch || mayWatch(i)) {
+      } else if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch) {
         this.#changes.set(operations.path[i]!, []);
       }
 

@@ -15,7 +15,7 @@ import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
 import { describeOp, hex } from "../findings/describe.ts";
-import type { Findings, Property } from "../findings/violation.ts";
+import type { Findings, LeftOut, Property } from "../findings/violation.ts";
 import type { Logins } from "./logins.ts";
 import { lowerBound } from "./merged-log.ts";
 import type { Timeline } from "./timeline.ts";
@@ -56,9 +56,6 @@ class Client {
 
   /** Paths on which it may have other watches that cannot be judged. */
   readonly unjudgedPaths = new Set<string>();
-
-  /** By kind and path: the watches that it may have set, by reads that leave out `watch`. */
-  readonly possible = new Map<string, Watch>();
 
   /** Whether it may have watches on any path that the history does not show. */
   hasUnknownWatches = false;
@@ -153,7 +150,6 @@ class WatchCheck {
     let client = this.#clients.get(proc);
     if (client === undefined) {
       client = new Client();
-      client.hasUnknownWatches = this.#history.beginning !== "whole";
       this.#clients.set(proc, client);
     }
 
@@ -241,7 +237,7 @@ class WatchCheck {
       for (const path of paths) {
         // The server compares such a watch with the tree, and may fire it for an older change.
         if (client.watches.has(`${kind} ${path}`) || this.#isStale(kind, path, relativeZxid)) {
-          this.#leaveOut(client, kind, path);
+          this.#leaveOut(client, kind, path, "restored watch");
         } else {
           this.#setWatch(client, i, kind, path, relativeZxid)?.setAgain(relativeZxid);
         }
@@ -315,11 +311,6 @@ class WatchCheck {
       const path = operations.path[i]!;
       if (operations.watch[i] === 1 || operations.op[i] === Op.addWatch) {
         this.#setWatch(client, i, kind, path, zxid);
-      } else if (this.#history.omissions.fields.has("watch")) {
-        client.possible.set(
-          `${kind} ${path}`,
-          new Watch(kind, path, i, this.#changes.of(path), zxid),
-        );
       }
     };
 
@@ -362,7 +353,7 @@ class WatchCheck {
     // A second registration has no effect: there is one event for both. But if a setWatches is
     // still on its way, each may get an event of its own.
     const known = client.watches.get(key);
-    if (known?.isCatchingUp) this.#leaveOut(client, kind, path);
+    if (known?.isCatchingUp) this.#leaveOut(client, kind, path, "restored watch");
     if (known !== undefined) return undefined;
 
     // left-out.ts counts these.
@@ -377,7 +368,7 @@ class WatchCheck {
       .aclsOf(changes)
       .every((acl) => (acl === undefined ? !this.#logins.exist : this.#logins.mayRead(i, acl)));
     if (!mayReadAll || path === CONFIG_PATH) {
-      this.#leaveOut(client, kind, path);
+      this.#leaveOut(client, kind, path, "forbidden watch");
       return undefined;
     }
 
@@ -388,9 +379,9 @@ class WatchCheck {
   }
 
   /** Stops judging a watch: it may get any event, or none. */
-  #leaveOut(client: Client, kind: WatchKind, path: string): void {
+  #leaveOut(client: Client, kind: WatchKind, path: string, why: LeftOut): void {
     client.watches.delete(`${kind} ${path}`);
-    this.#findings.leaveOut("watch");
+    this.#findings.leaveOut(path === CONFIG_PATH ? "config watch" : why);
 
     if (kind === "persistentRecursive") {
       client.unjudged.add(belowOf(path));
@@ -411,7 +402,7 @@ class WatchCheck {
         client.watches.delete(key);
       } else if (isPersistent && (type === "data" || type === "children")) {
         // Before 3.9, these types remove a part of a persistent watch too.
-        this.#leaveOut(client, kind, path);
+        this.#leaveOut(client, kind, path, "partly removed watch");
       }
     }
   }
@@ -449,7 +440,7 @@ class WatchCheck {
       if (!watch.isCatchingUp || (isNamed && watch.op !== i)) continue;
 
       watch.caughtUp(zxid, { knowsAllChanges });
-      if (isNamed && wasRefused) this.#leaveOut(client, watch.kind, watch.path);
+      if (isNamed && wasRefused) this.#leaveOut(client, watch.kind, watch.path, "restored watch");
     }
 
     client.catchingUp = false;
@@ -477,10 +468,7 @@ class WatchCheck {
     if (served.length === 0) {
       if (hasUnjudgedCause(client, event)) return;
 
-      const isPossible = [...client.possible].some(
-        ([key, watch]) => watch.match(event) < NEVER && client.possible.delete(key),
-      );
-      if (client.hasUnknownWatches || isPossible) {
+      if (client.hasUnknownWatches) {
         this.#findings.leaveOut("event");
       } else {
         this.#reportUnexpected(client, event);
@@ -491,9 +479,6 @@ class WatchCheck {
     const isCatchingUp = served.some((watch) => watch.isCatchingUp);
     if (isCatchingUp && served.length > 1) client.mayRepeat.add(`${event.type} ${event.path}`);
 
-    for (const [key, watch] of client.possible) {
-      if (watch.concerns(event)) client.possible.delete(key);
-    }
     for (const watch of served) {
       if (!watch.isPersistent) {
         client.watches.delete(`${watch.kind} ${watch.path}`);

@@ -45,9 +45,6 @@ export interface SearchOptions {
 
   /** Whether the order of the zxids is tried first. That saves time, and changes no result. */
   readonly triesZxids?: boolean;
-
-  /** The znodes that may have existed before the history began. They are left out. */
-  readonly earlier?: ReadonlySet<string>;
 }
 
 export interface SearchVerdict {
@@ -181,9 +178,8 @@ class PartitionedSearch {
 
     // left-out.ts reports these znodes, unless the replay has judged them with the logs.
     const isChangedByKeeper = changedByKeeper(history.operations);
-    const isUnknown = (path: string) => isChangedByKeeper(path) || options.earlier?.has(path);
     const groups = partition(history)
-      .filter(({ paths }) => !paths.some(isUnknown))
+      .filter(({ paths }) => !paths.some(isChangedByKeeper))
       .map((part) => this.#groupOf(part, { triesZxids: true }));
 
     // When the leader has removed a node is known from the logs, and hard to find by a search.
@@ -283,10 +279,7 @@ class PartitionedSearch {
     // A partition takes the parents of its znodes for granted, but the whole history cannot.
     const { operations } = this.#constraints;
     const parents = operations.created.flatMap((path) => (path === null ? [] : parentOf(path)));
-    const unknown = parents.find(
-      (path) =>
-        whole.assumedPaths.has(path) && !isBuiltIn(path) && !this.#options.earlier?.has(path),
-    );
+    const unknown = parents.find((path) => whole.assumedPaths.has(path) && !isBuiltIn(path));
     if (unknown !== undefined) this.#skipped.push(`no recorded operation created ${unknown}`);
 
     return new Merger(operations, whole);

@@ -46,7 +46,10 @@ test("a hundred valid histories with broken connections and expired sessions cau
 test("a hundred valid histories cause no violation if other clients may have written too", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const { history } = generateRun(optionsOf(seed), 150);
-    const verdict = checkHistory(history, { logs: null, tickTimeMs: TICK_MS, isShared: true });
+    const verdict = checkHistory(
+      { ...history, hasOtherWriters: true },
+      { logs: null, tickTimeMs: TICK_MS },
+    );
     expect(alarms(verdict), `seed ${seed}`).toEqual([]);
   }
 });

@@ -12,14 +12,14 @@ import { describeOp } from "../findings/describe.ts";
 import { serverLogOf } from "../replay/server-log.ts";
 import { partition } from "../search/partitions.ts";
 import { checkBySearch } from "../search/search.ts";
-import { hasOrder, hasReplay } from "./oracle.ts";
+import { hasOrder, hasZxidOrder } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
 import { logOf } from "./txns.ts";
 
 const HISTORIES = Number(process.env["SMALL_HISTORIES"] ?? 20_000);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const TICK_MS = 1000;
-const BLACK_BOX = { logs: null, tickTimeMs: TICK_MS, beginsEmpty: true };
+const BLACK_BOX = { logs: null, tickTimeMs: TICK_MS };
 
 interface Counted {
   legal: number;
@@ -77,7 +77,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
   if (ordered && !parts) return "there is an order of all operations, but not of a part of them";
 
   const logs = [serverLogOf(1, [logOf(small.txns)])];
-  const logged = hasReplay(history, fatesOf(small, history));
+  const logged = hasZxidOrder(history, fatesOf(small, history));
   const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "replay" });
   // The invariants of rule 11 demand more than an order, which is all that the oracle looks for.
   const isOrdered =
@@ -86,7 +86,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
     return `with logs the replay says ${white.verdict}; the oracle ${logged}`;
   }
 
-  const traced = hasReplay(history, null);
+  const traced = hasZxidOrder(history, null);
   const black = checkHistory(history, { ...BLACK_BOX, only: "replay" });
   const both = black.verdict === "valid" && search === "valid";
 

@@ -59,7 +59,7 @@ function isExplained(
  * write in the servers' logs (0 or absent: it is not there). If it is null, there are no logs, and
  * every free position is tried for the unanswered writes.
  */
-export function hasReplay(history: History, fates: ReadonlyMap<number, number> | null): boolean {
+export function hasZxidOrder(history: History, fates: ReadonlyMap<number, number> | null): boolean {
   const { operations } = history;
   const items = itemsOf(history, undefined, true);
 
@@ -78,7 +78,7 @@ export function hasReplay(history: History, fates: ReadonlyMap<number, number> |
   const assign = (at: number): boolean => {
     const item = unknown[at];
     if (item === undefined) {
-      return isReplay(
+      return isLegalZxidOrder(
         operations,
         items.filter(({ zxid }) => zxid > 0),
         fates !== null,
@@ -108,7 +108,11 @@ export function hasReplay(history: History, fates: ReadonlyMap<number, number> |
  * Whether the order of the items' zxids respects all constraints and explains all answers.
  * `prefix`: whether to require that a prefix of a connection's unanswered writes took effect.
  */
-function isReplay(operations: Operations, items: readonly Item[], prefix: boolean): boolean {
+function isLegalZxidOrder(
+  operations: Operations,
+  items: readonly Item[],
+  prefix: boolean,
+): boolean {
   const isUpdate = ({ op }: Item): boolean => isWrite(operations.op[op]!);
 
   // A read at a zxid has seen the write with that zxid.

@@ -23,7 +23,7 @@ const PAIRS: Readonly<Record<string, readonly Pair[]>> = {
   sessions: SESSIONS,
 };
 
-const OPTIONS = { tickTimeMs: 1000, beginsEmpty: true };
+const OPTIONS = { tickTimeMs: 1000 };
 
 for (const [name, pairs] of Object.entries(PAIRS)) {
   describe(name, () => {
@@ -42,7 +42,10 @@ function judge({ script, property, black = property, search = false }: Pair): vo
   expect(findings(legal.lines, legal.logs), "the legal twin, with logs").toEqual([]);
   expect(findings(legal.lines, null), "the legal twin, without logs").toEqual([]);
 
-  const shared = checkHistory(historyOf(legal.lines), { ...OPTIONS, logs: null, isShared: true });
+  const shared = checkHistory(
+    { ...historyOf(legal.lines), hasOtherWriters: true },
+    { ...OPTIONS, logs: null },
+  );
   expect(shared.violations, "the legal twin, beside other clients").toEqual([]);
 
   const bad = play(script, "bad");

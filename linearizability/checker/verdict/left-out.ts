@@ -3,7 +3,7 @@
  * the consistency model is a doubt, and makes the verdict "unknown". The rest are caveats.
  */
 import { rollups } from "d3-array";
-import type { History } from "../../history/history.ts";
+import { type History, hasAllWrites } from "../../history/history.ts";
 import { isRead, isSubtreeRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { counted } from "../findings/describe.ts";
 import type { Caveat, Doubt, LeftOut, Property } from "../findings/violation.ts";
@@ -51,9 +51,6 @@ export interface Checks {
 
   /** Whether the user has asked to judge only values. */
   readonly ignoresZxids: boolean;
-
-  /** The znodes that may have existed before the history began; null: any may have. */
-  readonly earlier: ReadonlySet<string> | null;
 }
 
 export function leftOutOf(
@@ -78,12 +75,10 @@ const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Cavea
     concerns: ["C1 linearizable writes"],
     leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits that are not known here`,
   }),
-  watch: (count) => ({
-    concerns: OF_WATCHES,
-    leftOut:
-      `${counted(count, "watch", "watches")} that may rightly get no event, for example ` +
-      "because of an ACL",
-  }),
+  "config watch": watchesThat("on /zookeeper/config"),
+  "forbidden watch": watchesThat("on znodes whose ACL may hide their events"),
+  "restored watch": watchesThat("whose restoring after a reconnection may rightly cause an event"),
+  "partly removed watch": watchesThat("of which only a part was removed"),
   "subtree read": (count) => ({
     concerns: ["C6 reads return only written values"],
     leftOut: `${counted(count, "read")} of whole subtrees`,
@@ -93,6 +88,13 @@ const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Cavea
     leftOut: `${counted(count, "write")} whose answers do not say what they changed (no logs)`,
   }),
 };
+
+function watchesThat(which: string): (count: number) => Caveat {
+  return (count) => ({
+    concerns: OF_WATCHES,
+    leftOut: `${counted(count, "watch", "watches")} ${which}`,
+  });
+}
 
 function leftOutByReplay({ replay, hasLogs }: Checks): Caveat[] {
   return [...(replay?.leftOut ?? [])].flatMap(([what, count]) => {
@@ -109,7 +111,7 @@ function eventsWithoutWatch({ replay }: Checks): Doubt[] {
 
   const summary =
     `No recorded watch explains ${counted(count, "event")}, but the history may lack that watch. ` +
-    "Record watch as true or false in each read, and number the requests from 1.";
+    "Record the arguments of each setWatches.";
   return [{ reason: "not judged", summary, concerns: OF_WATCHES }];
 }
 
@@ -127,8 +129,10 @@ function otherRequests({ operations }: History): Caveat[] {
 /** These fields only tie a history to the servers' logs. */
 const ONLY_FOR_LOGS = new Set(["xid", "startedAt"]);
 
-function omittedFields({ omissions }: History, { hasLogs }: Checks): Caveat[] {
-  const fields = [...omissions.fields].filter((field) => hasLogs || !ONLY_FOR_LOGS.has(field));
+function omittedFields({ omitted }: History, { hasLogs }: Checks): Caveat[] {
+  const fields = [...omitted].filter(
+    (field) => field !== "server" && (hasLogs || !ONLY_FOR_LOGS.has(field)),
+  );
   if (fields.length === 0) return [];
 
   const names = fields.sort().join(", ");
@@ -136,24 +140,13 @@ function omittedFields({ omissions }: History, { hasLogs }: Checks): Caveat[] {
 }
 
 /** What follows from a tree that was not empty, or that other clients may have changed. */
-function unknownPast({ replay, earlier }: Checks): { doubts: Doubt[]; caveats: Caveat[] } {
-  if (earlier === null) {
-    const leftOut = "what other clients may have changed";
-    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
-  }
-  if (earlier.size === 0) return { doubts: [], caveats: [] };
+function unrecordedWrites(history: History): Caveat[] {
+  if (hasAllWrites(history)) return [];
 
-  const more = earlier.size > MAX_NAMED ? ` and ${earlier.size - MAX_NAMED} more` : "";
-  const names = `${[...earlier].slice(0, MAX_NAMED).join(", ")}${more}`;
-  if (replay !== null) {
-    const leftOut = `the state of ${names} before the history began`;
-    return { doubts: [], caveats: [{ concerns: OF_SEARCH, leftOut }] };
-  }
-
-  const summary =
-    `Some znodes are left out, because they may be older than the history: ${names}. ` +
-    "Record them from their creation on, or record the zxids.";
-  return { doubts: [{ reason: "not judged", summary, concerns: OF_SEARCH }], caveats: [] };
+  const leftOut = history.hasOtherWriters
+    ? "what other clients may have changed"
+    : "the state of the znodes before the history began";
+  return [{ concerns: OF_SEARCH, leftOut }];
 }
 
 function leftOutByAlgorithms(
@@ -175,12 +168,16 @@ function leftOutByAlgorithms(
     return { doubts, caveats: [] };
   }
 
-  const past = unknownPast(checks);
-  doubts.push(...past.doubts);
+  if (!hasAllWrites(history) && replay === null) {
+    const summary =
+      "The header says that the tree did not begin empty, or that others write to it. Such a " +
+      "history can be judged only if every answer has its zxid.";
+    doubts.push({ reason: "not judged", summary, concerns: OF_SEARCH });
+  }
 
   const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
   const caveats = [
-    ...past.caveats,
+    ...unrecordedWrites(history),
     ...statsLeftOut(history.operations, checks),
     ...believedErrors(history, checks),
   ];
@@ -200,7 +197,9 @@ function leftOutByAlgorithms(
   }
 
   for (const why of skipped) {
-    const summary = `Some znodes are left out, because ${why}. Record them from their creation on.`;
+    const summary =
+      `Some znodes are left out, because ${why}. ` +
+      'Record them from their creation on, or write "beginsEmpty":false into the header.';
     doubts.push({ reason: "not judged", summary, concerns: OF_SEARCH });
   }
 

@@ -1,11 +1,9 @@
 /**
- * Histories that are not the whole story: lines leave out fields, znodes are older than the first
- * line, or other clients write too. What is missing must not be taken for a violation.
+ * What a history may leave out, and what its header says of the tree (docs/history-format.md). The
+ * checker believes both, and guesses nothing.
  */
 import { describe, expect, test } from "vitest";
-import { readHistoryLines } from "../../history/read-history.ts";
-import { checkHistory } from "../check-history.ts";
-import { checkLinearizability } from "../index.ts";
+import { checkLinearizability } from "./index.ts";
 
 type Fields = Record<string, unknown>;
 
@@ -21,14 +19,22 @@ const refused = (err: string, zxid?: number) => ({ kind: "fail", err, zxid });
 const LOST = { kind: "info", err: "CONNECTIONLOSS" };
 
 /** Puts calls and single lines one after the other, and numbers the calls. */
-function historyOf(steps: readonly (Call | Fields)[], firstId = 1): Fields[] {
-  let id = firstId - 1;
+function historyOf(steps: readonly (Call | Fields)[]): Fields[] {
+  let id = 0;
   return steps.flatMap((step) => {
     if (!Array.isArray(step)) return [step as Fields];
     id++;
     return step.map((line: Fields) => ({ ...line, id }));
   });
 }
+
+const header = (fields: Fields) => ({
+  kind: "header",
+  format: "zoetrope-history",
+  version: 1,
+  ...fields,
+});
+const NOT_EMPTY = header({ beginsEmpty: false });
 
 const judge = (...steps: (Call | Fields)[]) => checkLinearizability(historyOf(steps));
 
@@ -40,7 +46,8 @@ describe("a watch that fires properly", () => {
       { kind: "invoke", ...onRequests, op: "getData", args: { path: "/a", watch } },
       { kind: "ok", zxid, res: { data } },
     ];
-    const writer = onRequests["proc"] === undefined ? { session: "0x100001" } : { proc: 1 };
+    const other: Fields = { proc: 1, session: "0x100001", conn: 1 };
+    const writer = Object.fromEntries(Object.keys(onRequests).map((name) => [name, other[name]]));
     const write = (op: string, zxid: number, data: string): Call => [
       { kind: "invoke", ...writer, op, args: { path: "/a", data } },
       { kind: "ok", zxid },
@@ -55,16 +62,15 @@ describe("a watch that fires properly", () => {
   const without = (fields: string[]) =>
     Object.fromEntries(Object.entries(WHERE).filter(([name]) => !fields.includes(name)));
 
-  test.each(subsets.flatMap((requests) => subsets.map((event) => ({ requests, event }))))(
-    "is no violation if the requests lack $requests, and the event lacks $event",
-    ({ requests, event }) => {
-      expect(judge(...historyWith(without(requests), without(event))).violations).toEqual([]);
-    },
-  );
+  test.for(subsets)("is judged if all lines lack the same fields (%#)", (fields) => {
+    const where = without(fields);
+    expect(judge(...historyWith(where, where)).verdict).toBe("valid");
+    expect(judge(...historyWith(where, where, "deleted")).verdict).toBe("violation");
+  });
 
-  test.each(["conn", "session"])("is still judged if only the event lacks its %s", (field) => {
-    expect(judge(...historyWith(WHERE, without([field]))).verdict).toBe("valid");
-    expect(judge(...historyWith(WHERE, without([field]), "deleted")).verdict).toBe("violation");
+  test.each(["proc", "session", "conn"])("is refused if only some lines have %s", (field) => {
+    expect(() => judge(...historyWith(WHERE, without([field])))).toThrow(/:7:.*line 1 has it/);
+    expect(() => judge(...historyWith(without([field]), WHERE))).toThrow(/:7:.*line 1 lacks it/);
   });
 });
 
@@ -112,100 +118,58 @@ describe("znodes that are older than the history", () => {
   };
 
   test.each(Object.entries(CASES))("%s is valid with zxids, and that is said", (_, calls) => {
-    const { verdict, sentence } = judge(...calls((zxid) => zxid));
+    const { verdict, sentence } = judge(NOT_EMPTY, ...calls((zxid) => zxid));
     expect(verdict).toBe("valid");
     expect(sentence).toContain("before the history began");
   });
 
-  test.each(Object.entries(CASES))("%s is no violation without zxids", (_, calls) => {
-    expect(judge(...calls(() => undefined)).violations).toEqual([]);
+  test.each(Object.entries(CASES))("%s cannot be judged without zxids", (_, calls) => {
+    expect(judge(NOT_EMPTY, ...calls(() => undefined)).verdict).toBe("unknown");
   });
 
   test("their answers must still agree with each other", () => {
     const { violations } = judge(
+      NOT_EMPTY,
       call(1, "setData", { path: "/old", data: "1", version: 6 }, { zxid: 7 }),
       call(2, "setData", { path: "/old", data: "2", version: 6 }, { zxid: 20 }),
     );
     expect(violations.map(({ guarantee }) => guarantee)).toEqual(["linearizable writes"]);
   });
 
-  test("the other znodes are still searched", () => {
-    const { verdict } = judge(
-      call(1, "getData", { path: "/old" }, { res: { data: "x" } }),
-      call(1, "create", { path: "/new", data: "1" }),
-      call(1, "getData", { path: "/new" }, { res: { data: "2" } }),
-    );
-    expect(verdict).toBe("violation");
+  test("are a violation if the header does not announce them", () => {
+    const read = call(1, "getData", { path: "/old" }, { zxid: 7, res: { data: "x" } });
+    expect(judge(read).verdict).toBe("violation");
   });
 });
 
-test("an event whose watch was cut off is no violation, and the verdict names it", () => {
-  const steps = [
-    call(1, "create", { path: "/a", data: "" }, { zxid: 7 }),
-    { kind: "event", proc: 2, type: "created", path: "/a" },
-  ];
-  expect(checkLinearizability(historyOf(steps)).verdict).toBe("violation");
-  expect(checkLinearizability(historyOf(steps, 40)).sentence).toMatch(/^unknown.*1 event/);
+const create = (end: Fields = {}) => call(1, "create", { path: "/a", data: "" }, end);
+const adding = (fields: Fields, [request, end]: Call): Call => [{ ...request, ...fields }, end];
+const missed = (proc: number) => call(proc, "exists", { path: "/a" }, refused("NONODE"));
+
+test.each<[string, (Call | Fields)[], RegExp]>([
+  ["a zxid in only one answer", [create({ zxid: 1 }), missed(1)], /:4:.*zxid.*line 2 has it/],
+  ["a time in only one line", [adding({ t: 5 }, create())], /:2:.*line 1 has it/],
+  ["a session only in an answer", [create({ session: "0x1" })], /:2:.*invoke lines lack it/],
+  ["an answer without a request", [{ kind: "ok", id: 0 }, create()], /:1:.*no such operation/],
+  ["a default in a complete history", [header({ complete: true }), create()], /:2:.*args.mode/],
+  ["a misspelt argument", [call(1, "exists", { path: "/a", wach: true })], /:1:.*wach/],
+  [
+    "a session that two procs share",
+    [create(), missed(2)].map((step) => adding({ session: "0x1" }, step)),
+    /:3:.*belongs to proc 1/,
+  ],
+])("%s is a format error that names the line", (_, steps, message) => {
+  expect(() => judge(...steps)).toThrow(message);
 });
 
-test.each([
-  [undefined, "unknown"],
-  [false, "violation"],
-])("an event after a read with watch %s: %s", (watch, verdict) => {
-  const result = judge(
-    call(1, "create", { path: "/a", data: "" }, { zxid: 1 }),
-    call(2, "exists", { path: "/a", watch }, { zxid: 1 }),
-    call(1, "delete", { path: "/a" }, { zxid: 2 }),
-    { kind: "event", proc: 2, type: "deleted", path: "/a" },
-  );
-  expect(result.verdict).toBe(verdict);
-});
-
-test.each([
-  [undefined, "unknown"],
-  ["persistent", "violation"],
-])("a node with the mode %s that ends with its session: %s", (mode, verdict) => {
-  const result = judge(
-    call(1, "create", { path: "/a", data: "", mode }),
-    call(1, "closeSession", {}),
-    call(2, "sync", {}),
-    call(2, "exists", { path: "/a" }, refused("NONODE")),
-  );
-  expect(result.verdict).toBe(verdict);
-});
-
-test("a guess about one znode hides no violation on another", () => {
-  const { verdict } = judge(
-    call(1, "create", { path: "/a", data: "" }),
-    call(1, "setData", { path: "/a", data: "1" }, refused("BADVERSION")),
-    call(1, "create", { path: "/b", data: "1" }),
-    call(1, "getData", { path: "/b" }, { res: { data: "2" } }),
-  );
-  expect(verdict).toBe("violation");
-});
-
-test("answers whose requests were cut off are skipped", () => {
-  const rest = historyOf([call(1, "create", { path: "/a", data: "" }, { zxid: 9 })], 8);
-  const lines = [{ kind: "ok", id: 6, zxid: 7 }, rest[0]!, { kind: "ok", id: 7 }, rest[1]!];
-  expect(checkLinearizability(lines).verdict).toBe("valid");
-});
-
-test("an answer that contradicts the default of an argument makes the verdict unknown", () => {
-  const { verdict, doubts } = judge(
-    call(1, "create", { path: "/a", data: "" }),
-    call(1, "setData", { path: "/a", data: "1" }, refused("BADVERSION")),
-  );
-  expect(verdict).toBe("unknown");
-  expect(doubts[0]!.summary).toContain("leave out the field version");
+test("an argument that is left out has its default, whatever the answer suggests", () => {
+  const write = call(1, "setData", { path: "/a", data: "1" }, refused("BADVERSION"));
+  expect(judge(create(), write).verdict).toBe("violation");
 });
 
 describe("beside clients that are not recorded", () => {
   const judgeShared = (...steps: (Call | Fields)[]) =>
-    checkHistory(readHistoryLines(historyOf(steps)), {
-      logs: null,
-      tickTimeMs: 2000,
-      isShared: true,
-    });
+    judge(header({ hasOtherWriters: true }), ...steps);
 
   const stat = (czxid: number, mzxid: number, version: number) => ({
     czxid,
