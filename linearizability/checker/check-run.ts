@@ -190,7 +190,7 @@ function findMissingEvidence(
   if (undecoded !== undefined) {
     const { line, proc, detail = "" } = undecoded;
     const summary =
-      `The requests and answers of client p${proc} after line ${line + 1} ` +
+      `The requests and answers of client ${proc} after line ${line + 1} ` +
       `are not recorded. ${detail}`;
     return { reason: "not decoded", summary };
   }

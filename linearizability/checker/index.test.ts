@@ -31,8 +31,19 @@ const pipelined = (...calls: [Fields, Fields][]) =>
   [0, 1].flatMap((at) => calls.map((one) => one[at]!));
 const on = (conn: number, lines: Fields[]) => lines.map((line) => ({ ...line, conn }));
 
-const check = (...parts: Fields[][]): Summary =>
-  checkLinearizability([...create(1, "/a", "0"), ...create(1, "/ready", "no"), ...parts.flat()]);
+/** If a test gives one of these fields, the other lines get it too, as the format requires. */
+function check(...parts: Fields[][]): Summary {
+  const lines = [...create(1, "/a", "0"), ...create(1, "/ready", "no"), ...parts.flat()];
+  const has = (field: string) => lines.some((line) => field in line);
+
+  const completed = lines.map((line) => ({
+    ...(has("zxid") && { zxid: -1 }),
+    ...(has("conn") && line["kind"] === "invoke" && { conn: 1 }),
+    ...(has("session") && line["kind"] === "invoke" && { session: `0x${line["proc"]}` }),
+    ...line,
+  }));
+  return checkLinearizability(completed);
+}
 
 const rowOf = ({ guarantees }: Summary, name: string): string | undefined =>
   guarantees.flatMap(({ checked }) => checked).find((row) => row.name === name)?.result;
@@ -49,8 +60,8 @@ test("a violation has its usual name, and says what the answer should have been"
     {
       guarantee: "FIFO client order",
       summary:
-        'p2 read /a = "0" after it had seen /ready = "yes". ' +
-        'p1 wrote /a = "new" before /ready, so "new" was expected.',
+        'Client 2 read /a = "0" after it had seen /ready = "yes". ' +
+        'But client 1 wrote /a = "new" before /ready, so "new" was expected.',
       alternatives: ["consistent reads", "durability"],
     },
   ]);

@@ -222,9 +222,9 @@ export class OptionalFields {
       // An unknown argument may be a misspelt one, whose default would then hide the mistake.
       const unknown = Object.keys(args).find((key) => !ARGUMENTS.has(key));
       if (this.#isComplete) {
-        this.#refuse(`args.${name}`, 'it is missing, although the header says "complete"');
+        this.#refuse(`args.${name}`, 'is missing, although the header says "complete"');
       } else if (unknown !== undefined) {
-        this.#refuse(`args.${name}`, `it is missing, and there is no argument ${unknown}`);
+        this.#refuse(`args.${name}`, `is missing, and there is no argument ${unknown}`);
       }
       if (value !== undefined) args[name] = value;
     }
@@ -246,7 +246,7 @@ export class OptionalFields {
     }
     for (const field of ["proc", "session", "conn", "server"]) line[field] ??= request[field];
     line["xid"] ??= 0;
-    this.#checkOwner(line);
+    if (line["session"] !== request["session"]) this.#checkOwner(line);
 
     if (line["kind"] === "info") {
       line["err"] ??= "";

@@ -104,7 +104,7 @@ test("escapes, fractions of a µs, other orders of fields and unknown fields are
       xid: 1,
       ...where,
       op: "getData",
-      args: { path: "/ä", note: true },
+      args: { path: "/ä", watch: false, note: true },
     },
     {
       kind: "ok",

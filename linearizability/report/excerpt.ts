@@ -41,8 +41,6 @@ export interface Excerpt {
 
   /** Indices in the whole history, ascending. */
   readonly ops: readonly number[];
-
-  readonly events: History["events"];
 }
 
 /**
@@ -94,7 +92,7 @@ export class Excerpts {
 
   /** Builds the excerpt with the selected operations and the writes that they depend on. */
   of({ ops: chosen, isExact, watcher }: Selection): Excerpt {
-    const { operations, connections, startedAt, endedAt } = this.#history;
+    const { operations, connections } = this.#history;
     const { op, outcome, path, data } = operations;
     const watches = this.#watchesOf(watcher);
 
@@ -154,16 +152,59 @@ export class Excerpts {
       // The timeouts are removed, because when a session should have expired depends on the whole
       // run.
       ...connections.filter(({ proc }) => procs.has(proc)).map(({ timeoutMs: _, ...rest }) => rest),
-    ].sort((a, b) => a.line - b.line);
+    ];
 
-    const lines = [
-      { kind: "header", format: HISTORY_FORMAT, version: HISTORY_VERSION, startedAt },
-      ...placed.map(({ line: _, ...rest }) =>
-        "zxid" in rest && !this.#usesZxids ? { ...rest, zxid: -1 } : rest,
+    return { lines: this.#asFile(placed, this.#history), ops };
+  }
+
+  /**
+   * Builds an excerpt with only these operations. Its header declares all that is left out as the
+   * work of other clients, so only a contradiction among the operations themselves remains.
+   * @param watcher its requests to restore watches are kept too, and its events up to `lastLine`
+   */
+  alone(chosen: readonly number[], watcher: Selection["watcher"], lastLine: number): Excerpt {
+    const { operations, connections } = this.#history;
+    const { invokeLine, completeLine, op, proc, conn } = operations;
+    const watches = this.#watchesOf(watcher);
+
+    const from = Math.min(...chosen.map((i) => invokeLine[i]!));
+    const to = Math.max(lastLine, ...chosen.map((i) => completeLine[i]!));
+    const isWithin = ({ line }: { readonly line: number }) => from <= line && line <= to;
+    const restoring = [...watches.ops].filter(
+      (i) => op[i] === Op.setWatches && isWithin({ line: invokeLine[i]! }),
+    );
+
+    const ops = [...new Set([...chosen, ...restoring])].sort((a, b) => a - b);
+    const detail = { isWhole: true, isLeftOut: () => false };
+    const placed = [
+      ...ops.flatMap((i, at) =>
+        linesOf(operations, i, { ...detail, id: at + 1, watches: watches.ops.has(i) }),
       ),
+      ...watches.events.filter(isWithin),
+      ...connections
+        .filter((line) => ops.some((i) => proc[i] === line.proc && conn[i] === line.conn))
+        .map(({ timeoutMs: _, ...rest }) => rest),
+    ];
+    return { lines: this.#asFile(placed, { beginsEmpty: false, hasOtherWriters: true }), ops };
+  }
+
+  /** Puts lines of the history in their order, between a header and an end. */
+  #asFile(
+    placed: readonly { readonly line: number }[],
+    { beginsEmpty, hasOtherWriters }: Pick<History, "beginsEmpty" | "hasOtherWriters">,
+  ): Line[] {
+    const { startedAt, endedAt } = this.#history;
+    const format = { format: HISTORY_FORMAT, version: HISTORY_VERSION };
+
+    return [
+      { kind: "header", ...format, startedAt, beginsEmpty, hasOtherWriters },
+      ...placed
+        .toSorted((a, b) => a.line - b.line)
+        .map(({ line: _, ...rest }) =>
+          "zxid" in rest && !this.#usesZxids ? { ...rest, zxid: -1 } : rest,
+        ),
       { kind: "end", t: endedAt, lines: placed.length + 2 },
     ] as Line[];
-    return { lines, ops, events: watches.events };
   }
 
   /** Returns a test of whether a write can come before one of the chosen operations. */
@@ -398,6 +439,8 @@ function requestOf(
   if (op === "addWatch" && !watches) return { op: "setWatches", args: {} };
 
   const kind = operations.extra[i]!.watches;
+  if (op === "setWatches" && watches && isWhole)
+    return { op, args: operations.extra[i]!.restored! };
   if (path === "") return { op, args: {} };
   if (op === "addWatch") return { op, args: { path, mode: kind } };
   if (op === "removeWatches") return { op, args: { path, type: kind } };

@@ -9,12 +9,12 @@ import { formatZxid, type Zxid } from "../../spec/vocabulary.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/findings/describe.ts";
 import { describeAlternatives, titleOf } from "../checker/findings/promises.ts";
-import { isOfSearch, type Violation } from "../checker/findings/violation.ts";
+import { culpritOf, isOfSearch, type Violation } from "../checker/findings/violation.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { checkBySearch } from "../checker/search/search.ts";
 import { foldViolations, type ViolationGroup } from "../checker/verdict/folding.ts";
-import { serverFolder, type WatchEvent } from "../history/format.ts";
-import type { History, WithLine } from "../history/history.ts";
+import { type Connection, serverFolder, type WatchEvent } from "../history/format.ts";
+import { type History, hasAllWrites, type WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
@@ -37,9 +37,8 @@ const MAX_TRIED = 3;
 const MAX_NEAR = 5;
 const NEAR_US = 10_000_000;
 
-/** At most this many watch events are shown, up to this many lines after the last operation. */
-const MAX_EVENTS = 12;
-const MAX_EVENT_DISTANCE_LINES = 200;
+/** At most this many reconnections are shown. */
+const MAX_RECONNECTIONS = 3;
 
 const WITHOUT_OPERATIONS =
   "No client has seen this violation. It was found in the servers' logs, digests or traces, or " +
@@ -55,6 +54,8 @@ interface Placed {
   readonly fits: boolean;
 }
 
+type Note = WithLine<WatchEvent | Connection>;
+
 export interface Explanation {
   readonly group: ViolationGroup;
 
@@ -62,8 +63,8 @@ export interface Explanation {
   readonly violation: Violation;
   readonly minimal: Minimal;
 
-  /** Watch events in the smallest history. */
-  readonly events: readonly WithLine<WatchEvent>[];
+  /** The watch events and the changes of connections that are shown between the operations. */
+  readonly notes: readonly Note[];
 
   /** The longest valid order, followed by the operation that does not fit. */
   readonly order: readonly Placed[];
@@ -95,13 +96,12 @@ function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation
     fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
 
-  const events = minimal.proof?.events ?? [];
   const explained = {
     group,
     violation,
     minimal,
     order,
-    events: nearMinimal(judgement, minimal, events),
+    notes: notesOf(judgement.history, violation, minimal),
   };
   return { ...explained, narrative: narrativeOf(judgement, explained) };
 }
@@ -119,19 +119,38 @@ function bestExample(
     .reduce((best, other) => (sizeOf(other.minimal) < sizeOf(best.minimal) ? other : best));
 }
 
-/** Events during the few operations, and shortly afterwards. */
-function nearMinimal(
-  { history: { operations } }: Judgement,
-  { ops }: Minimal,
-  events: readonly WithLine<WatchEvent>[],
-): WithLine<WatchEvent>[] {
-  const first = Math.min(...ops.map((i) => operations.invokeLine[i]!));
-  const last = Math.max(
-    ...ops.map((i) => Math.max(operations.completeLine[i]!, operations.invokeLine[i]!)),
+/** The lines that the violation speaks of, and the reconnections between its operations. */
+function notesOf(history: History, { line, eventLines = [] }: Violation, { ops }: Minimal): Note[] {
+  const { operations, events, connections } = history;
+  const named = [...events, ...connections].filter((note) =>
+    [line, ...eventLines].includes(note.line),
   );
-  return events
-    .filter(({ line }) => line >= first && line <= last + MAX_EVENT_DISTANCE_LINES)
-    .slice(0, MAX_EVENTS);
+
+  const firstLine = Math.min(...ops.map((i) => operations.invokeLine[i]!));
+  const leadsToShown = ({ proc, conn }: Connection) =>
+    ops.some((i) => operations.proc[i] === proc && operations.conn[i] === conn) ||
+    named.some((note) => note.proc === proc && note.conn === conn);
+  const reconnections = connections.filter(
+    (note) =>
+      note.state === "connected" && note.conn > 1 && note.line > firstLine && leadsToShown(note),
+  );
+
+  return [...new Set([...named, ...reconnections.slice(-MAX_RECONNECTIONS)])];
+}
+
+/** `event deleted /a`, `reconnects to server 2`. */
+export function describeNote(note: Note): string {
+  if (note.kind === "event") return `event ${note.type} ${note.path}`;
+  if (note.state === "expired") return "is told: session expired";
+  if (note.state !== "connected") return "loses its connection";
+
+  const verb = note.conn > 1 ? "reconnects" : "connects";
+  return note.server > 0 ? `${verb} to server ${note.server}` : verb;
+}
+
+/** Whether a report marks this note, instead of an operation. */
+export function isWrongNote({ line }: Note, violation: Violation): boolean {
+  return line === violation.line && culpritOf(violation) < 0;
 }
 
 /**
@@ -145,12 +164,12 @@ function orderOf(
   violation: Violation,
 ): Placed[] {
   const { operations } = history;
-  const culprit = violation.ops[0] ?? -1;
+  const culprit = culpritOf(violation);
   const placeOf = (i: number): number =>
     replay === null ? operations.zxid[i]! : replay.timeline.orderedAt[i]!;
 
-  const stuck =
-    proof?.ops.length === ops.length ? checkBySearch(historyOf(proof.lines)).stuck : null;
+  const drawn = proof?.ops.length === ops.length ? historyOf(proof.lines) : null;
+  const stuck = drawn !== null && hasAllWrites(drawn) ? checkBySearch(drawn).stuck : null;
 
   if (stuck !== null && ops[stuck.op] === culprit) {
     const legal = stuck.order.filter((i) => i >= 0).map((i) => ops[i]!);
@@ -181,7 +200,7 @@ function orderOf(
  */
 function narrativeOf(
   judgement: Judgement,
-  { violation, minimal, events }: Omit<Explanation, "narrative">,
+  { violation, minimal, notes }: Omit<Explanation, "narrative">,
 ): string[] {
   const { history } = judgement;
   const { operations } = history;
@@ -190,7 +209,7 @@ function narrativeOf(
   for (const i of minimal.ops) {
     const server = operations.server[i] ? `, server ${operations.server[i]}` : "";
     const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}${server})` : "";
-    const mark = i === violation.ops[0] ? `  ← ${verdictOf(violation)}` : "";
+    const mark = i === culpritOf(violation) ? `  ← ${verdictOf(operations, violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
     let end = `answered ${formatLatency(took)} later`;
     if (!history.hasTimes) end = `answered in line ${operations.completeLine[i]! + 1}`;
@@ -200,15 +219,17 @@ function narrativeOf(
       t: operations.invoked[i]!,
       text:
         `${at(history, operations.invoked[i]!, operations.invokeLine[i]!)}  ` +
-        `p${operations.proc[i]}  ` +
+        `client ${operations.proc[i]}  ` +
         `${shortened(describeRequest(operations, i))} ${describeAnswer(operations, i)}, ` +
         `${end}${place}${mark}`,
     });
   }
 
-  for (const { t, proc, type, path, line } of events.slice(-2)) {
-    const mark = line === violation.line ? "  ← this event is impossible" : "";
-    happened.push({ t, text: `${at(history, t, line)}  p${proc}  event ${type} ${path}${mark}` });
+  for (const note of notes) {
+    const { t, proc, line } = note;
+    const mark = isWrongNote(note, violation) ? "  ← this is wrong" : "";
+    const text = `${at(history, t, line)}  client ${proc}  ${describeNote(note)}${mark}`;
+    happened.push({ t, text });
   }
   happened.sort((a, b) => a.t - b.t);
 
@@ -247,12 +268,10 @@ function differenceOf(violation: Violation): string[] {
  * Says which server gave the wrong answer, in which role, and at what wall-clock time, so that the
  * reader can find the place in that server's log.
  */
-function serverOf(
-  { history, manifest, violations }: Judgement,
-  { ops, anomaly }: Violation,
-): string[] {
+function serverOf({ history, manifest, violations }: Judgement, violation: Violation): string[] {
   const { operations, startedAt, servers } = history;
-  const culprit = ops[0] ?? -1;
+  const { anomaly } = violation;
+  const culprit = culpritOf(violation);
   const server = operations.server[culprit] ?? 0;
   const answered = operations.completed[culprit] ?? Number.POSITIVE_INFINITY;
   if (server === 0 || startedAt === 0 || answered === Number.POSITIVE_INFINITY) return [];
@@ -289,12 +308,15 @@ function serverOf(
 }
 
 /** The remark beside the culprit in a narrative. */
-function verdictOf({ rule, property }: Violation): string {
+export function verdictOf(operations: Operations, { rule, property, ops }: Violation): string {
+  if (property === "S2 no early expiry" || property === "P5 a lock has one holder") {
+    return "the session expired too soon after this";
+  }
   if (rule === "1 logs" || rule === "2 unknown writes") return "the logs say otherwise";
   if (property === "W4 no lost event" || property === "W1 event before reply") {
     return "an event was due before this answer";
   }
-  return "this answer is impossible";
+  return operations.isAnswered(ops[0]!) ? "this answer is impossible" : "this was handled wrongly";
 }
 
 function shortened(request: string): string {

@@ -12,7 +12,7 @@ import { createsEphemeral } from "../checker/search/entries.ts";
 import type { History } from "../history/history.ts";
 import { isSubtreeRead, isWrite, Op, type Operations, Outcome } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
-import { type Excerpt, Excerpts, pathsOf, type Selection } from "./excerpt.ts";
+import { type Excerpt, Excerpts, pathsOf } from "./excerpt.ts";
 import { shrink } from "./shrink.ts";
 
 /** Maximum number of operations to consider; those closest to the violation are chosen. */
@@ -25,9 +25,10 @@ const MAX_MS = 8000;
 const SEARCH_BUDGET = 20_000;
 
 /** The number of operations that are shown for a violation that names none. */
-const NEARBY = 6;
+const NEARBY = 4;
 
-const MAX_DRAWN = 14;
+/** More operations do not fit on the first screen of a report. */
+const MAX_DRAWN = 7;
 
 export interface Minimal {
   /**
@@ -72,8 +73,7 @@ export function minimise(
       ? { proc, path: target.path }
       : undefined;
 
-  const shows = (selection: Selection): boolean => {
-    const { lines, ops } = excerpts.of(selection);
+  const shows = ({ lines, ops }: Excerpt): boolean => {
     const { violations } = checkHistory(historyOf(lines), {
       ...options,
       logs: null,
@@ -90,11 +90,18 @@ export function minimise(
     );
   };
 
+  // Often the named operations contradict each other, whatever else has happened. An unexpected
+  // event is different: it would also be unexpected if only its watch were left out.
+  if (!isOfSearch(target) && options.only !== "search" && !target.blamesLine) {
+    const proof = excerpts.alone(named, watcher, target.line);
+    if (proof.ops.length <= MAX_DRAWN && shows(proof)) return { proof, ops: proof.ops };
+  }
+
   // The starting point is the first selection that shows the violation: the operations that it
   // names, or else all related ones; each without and then with their Stats and conditions.
   const first = [named, relatedOperations(operations, target).filter((i) => !isBeyondExcerpts(i))]
     .flatMap((ops) => [false, true].map((isExact) => ({ ops, isExact, watcher })))
-    .find(shows);
+    .find((selection) => shows(excerpts.of(selection)));
   if (first === undefined) return { proof: null, ops: ascending(named) };
 
   // The operations that the violation's message speaks of must stay. For a wrong write, the others
@@ -104,28 +111,26 @@ export function minimise(
     groups: [(i) => !isWrite(operations.op[i]!)],
     without: (kept, gone) => {
       const ops = kept.filter((i) => !gone(i) || required.includes(i));
-      return ops.length < kept.length && !isSpent() && shows({ ...first, ops }) ? ops : kept;
+      return ops.length < kept.length && !isSpent() && shows(excerpts.of({ ...first, ops }))
+        ? ops
+        : kept;
     },
     isSpent,
   });
   const proof = excerpts.of({ ...first, ops: core });
 
-  // Of a long proof, only the operations that matter most are drawn.
+  // Of a long proof, only the operations that matter most are drawn. The replay names them all.
   const earlier = proof.ops.filter((i) => i < culprit).reverse();
   // No request names the znodes that a close deletes, so a reader would overlook these first.
   const ofSessions = earlier.filter(
     (i) => operations.op[i] === Op.closeSession || createsEphemeral(operations, i),
   );
-  const ofZnode = earlier
-    .filter((i) => operations.path[i] === operations.path[culprit])
-    .slice(0, 3);
+  const ofZnode = earlier.filter((i) => operations.path[i] === operations.path[culprit]);
+  const important = isOfSearch(target)
+    ? [...named, ...core, ...ofZnode.slice(0, 2), ...ofSessions]
+    : named;
   const drawn =
-    proof.ops.length <= MAX_DRAWN
-      ? proof.ops
-      : [...new Set([...required, ...core, ...ofZnode, ...ofSessions, ...earlier])].slice(
-          0,
-          MAX_DRAWN,
-        );
+    proof.ops.length <= MAX_DRAWN ? proof.ops : [...new Set(important)].slice(0, MAX_DRAWN);
   return { proof, ops: ascending(drawn) };
 }
 

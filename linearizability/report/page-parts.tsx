@@ -104,10 +104,10 @@ export function Smallest({
 }) {
   return (
     <Section
-      title="The smallest history that shows the violation"
+      title="The operations that show the violation"
       note={
         `${how} Time runs downwards, not to scale. A bar lasts from a request to its ` +
-        "answer, and ✗ marks the impossible answer. The numbers give a possible order " +
+        "answer, and ✗ marks what is wrong. The numbers give a possible order " +
         "of the other operations."
       }
     >

@@ -9,6 +9,7 @@ import type { Judgement } from "../checker/check-run.ts";
 import { counted, describeAnswer, describeRequest } from "../checker/findings/describe.ts";
 import {
   describeAlternatives,
+  guaranteeOf,
   MODEL,
   MODEL_IN_WORDS,
   titleOf,
@@ -110,6 +111,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
     const alternatives = describeAlternatives(violation);
     return (
       <Head verdict={verdict} title={`Violation of ${titleOf(violation)}`} lead={violation.summary}>
+        <p>The guarantee: {guaranteeOf(violation.property).statement}</p>
         {alternatives !== null && <p>{alternatives}</p>}
         <ChartsLink href={chartsOf(violation)} />
       </Head>
@@ -200,8 +202,10 @@ function picture(judgement: Judgement, explanation: Explanation, alone: string |
     "These operations are involved. They do not show the violation by themselves: that takes " +
     "the servers' logs, or all earlier operations.";
   if (proof !== null) {
-    const drawn = proof.ops.length > ops.length ? `, and ${ops.length} of them are drawn` : "";
-    how = `${proof.ops.length} operations are enough to show the violation${drawn}.`;
+    how =
+      proof.ops.length > ops.length
+        ? "These are the operations that matter. The command below also has the writes before them."
+        : "These operations are enough to show the violation.";
   }
   return <Smallest how={how} drawing={drawingOf(judgement, explanation)} alone={alone} />;
 }
@@ -253,7 +257,7 @@ function orderRows({ history }: Judgement, { order }: Explanation): OrderRow[] {
       (line) => line >= 0,
     );
     const cells = [
-      `p${operations.proc[op]}`,
+      String(operations.proc[op]),
       describeRequest(operations, op),
       describeAnswer(operations, op),
       hex(zxid),

@@ -5,9 +5,10 @@
 
 import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeOp, describeRequest } from "../checker/findings/describe.ts";
+import { culpritOf } from "../checker/findings/violation.ts";
 import { Outcome } from "../history/operations.ts";
 import { isMadeUp } from "../history/optional-fields.ts";
-import { type Explanation, hex } from "./explain.ts";
+import { describeNote, type Explanation, hex, isWrongNote, verdictOf } from "./explain.ts";
 import { formatMoment } from "./numbers.ts";
 import type { Drawing, DrawnEvent, DrawnOperation } from "./small-diagram.tsx";
 
@@ -20,9 +21,10 @@ const OUTCOME_NAMES = {
 /** Builds the drawing. Its moments are line numbers of the history, labelled with their times. */
 export function drawingOf({ history }: Judgement, explanation: Explanation): Drawing {
   const { operations } = history;
-  const { minimal, violation, order } = explanation;
+  const { minimal, violation, order, notes } = explanation;
   const { ops } = minimal;
-  const procs = [...new Set(ops.map((i) => operations.proc[i]!))].sort((a, b) => a - b);
+  const shown = [...ops.map((i) => operations.proc[i]!), ...notes.map(({ proc }) => proc)];
+  const procs = [...new Set(shown)].sort((a, b) => a - b);
 
   const moments = new Map<number, string>();
   const addMoment = (us: number, line: number) =>
@@ -38,12 +40,12 @@ export function drawingOf({ history }: Judgement, explanation: Explanation): Dra
     const sessions = new Set(
       ops.filter((i) => operations.proc[i] === proc).map((i) => operations.session[i]!),
     );
-    const [first] = sessions;
-    const id = operations.sessions.ids[first!]!;
-    const session = isMadeUp(id) ? "" : `session ${operations.sessions.text(id)}`;
+    const [first = 0] = sessions;
+    const id = operations.sessions.ids[first]!;
+    const session = first === 0 || isMadeUp(id) ? "" : `session ${operations.sessions.text(id)}`;
     return {
-      name: `client p${proc}`,
-      subtitle: sessions.size === 1 ? session : `${sessions.size} sessions`,
+      name: `client ${proc}`,
+      subtitle: sessions.size <= 1 ? session : `${sessions.size} sessions`,
     };
   });
 
@@ -62,26 +64,33 @@ export function drawingOf({ history }: Judgement, explanation: Explanation): Dra
       from: operations.invokeLine[op]!,
       to: answered ? operations.completeLine[op]! : null,
       outcome: OUTCOME_NAMES[operations.outcome[op] as 0],
-      isCulprit: op === violation.ops[0],
+      isCulprit: op === culpritOf(violation),
       place: placeOf(op),
       labels: [
         describeRequest(operations, op),
-        describeAnswer(operations, op),
+        answered ? describeAnswer(operations, op) : "→ no answer",
         [zxid, server].filter((part) => part !== "").join(" · "),
       ],
+      remark: op === culpritOf(violation) ? verdictOf(operations, violation) : undefined,
       tip: describeOp(operations, op),
     };
   });
 
-  const ownEvents = explanation.events.filter(({ proc }) => procs.includes(proc));
-  const events = ownEvents.map(({ proc, t, line, zxid, type, path }): DrawnEvent => {
+  const events = notes.map((note): DrawnEvent => {
+    const { proc, t, line } = note;
     addMoment(t, line);
+
+    const isCause = (op: number) =>
+      note.kind === "event" &&
+      note.zxid > 0 &&
+      operations.zxid[op] === note.zxid &&
+      operations.proc[op] !== proc;
     return {
       lane: procs.indexOf(proc),
       at: line,
-      name: `event ${type} ${path}`,
-      isCulprit: line === violation.line,
-      cause: ops.findIndex((op) => operations.zxid[op] === zxid && operations.proc[op] !== proc),
+      name: describeNote(note),
+      isCulprit: isWrongNote(note, violation),
+      cause: ops.findIndex(isCause),
     };
   });
 

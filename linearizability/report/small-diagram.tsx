@@ -11,8 +11,9 @@ const TOP = 46;
 /** Distance between two moments in px. */
 const GAP = 22;
 
-/** Minimum height of a bar in px, for three lines of text. */
-const MIN_BAR_HEIGHT = 58;
+/** A bar is at least high enough for its lines of text and this margin, in px. */
+const LINE_HEIGHT = 15;
+const BAR_MARGIN = 13;
 
 const PADDING = 10;
 
@@ -51,6 +52,9 @@ export interface DrawnOperation {
   /** Request, answer, and additional information. */
   readonly labels: readonly [string, string, string];
 
+  /** A fourth line, which says what is wrong with the operation. */
+  readonly remark?: string | undefined;
+
   readonly tip: string;
 }
 
@@ -88,7 +92,13 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
   const rows = [...new Set(all)].sort((a, b) => a - b);
   const bars = operations.map((drawn) => barOf(drawn, rows));
   const widths = lanes.map((_, lane) =>
-    Math.max(150, ...bars.filter((bar) => bar.lane === lane).map(({ width }) => width)),
+    Math.max(
+      150,
+      ...bars.filter((bar) => bar.lane === lane).map(({ width }) => width),
+      ...events
+        .filter((event) => event.lane === lane)
+        .map(({ name }) => name.length * PLAIN_LETTER_WIDTH + 30),
+    ),
   );
 
   // Left edges of the lanes, and the right end.
@@ -170,7 +180,12 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
           <g class="event">
             {start && <line class="arrow" {...start} x2={x} y2={y} marker-end="url(#tip)" />}
             <circle class={isCulprit ? "culprit" : undefined} cx={x} cy={y} r={isCulprit ? 8 : 5} />
-            <text x={x + 10} y={y + 4}>
+            {isCulprit && (
+              <text class="place" x={x} y={y + 4}>
+                ✗
+              </text>
+            )}
+            <text x={x + 12} y={y + 4}>
               {name}
             </text>
           </g>
@@ -195,8 +210,8 @@ function Operation({
         height={height}
         rx={4}
       />
-      {["request", "answer", "small"].map((kind, at) => (
-        <text class={kind} x={20} y={19 + 15 * at}>
+      {["request", "answer", "small", "remark"].slice(0, labels.length).map((kind, at) => (
+        <text class={kind} x={20} y={19 + LINE_HEIGHT * at}>
           {labels[at]}
         </text>
       ))}
@@ -214,7 +229,7 @@ function Operation({
 
 /** Measures the bar of an operation. `rows` are all moments in their order. */
 function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
-  const labels = drawn.labels.map(shortened);
+  const labels = [...drawn.labels, drawn.remark ?? []].flat().map(shortened);
   return {
     drawn,
     lane: drawn.lane,
@@ -226,6 +241,7 @@ function barOf(drawn: DrawnOperation, rows: readonly number[]): Bar {
         Math.max(
           labels[0]!.length * BOLD_LETTER_WIDTH,
           labels[1]!.length * BOLD_LETTER_WIDTH,
+          (labels[3]?.length ?? 0) * BOLD_LETTER_WIDTH,
           labels[2]!.length * PLAIN_LETTER_WIDTH,
         ),
       ) + 30,
@@ -248,16 +264,17 @@ function stack(bars: readonly Bar[], lanes: number): number[] {
       bar.column = free < 0 ? ends.length : free;
       ends[bar.column] = bar.to;
     }
-    return ends.length;
+    return Math.max(1, ends.length);
   });
 }
 
 /** Vertical positions of the moments, with enough distance for the labels of all bars. */
 function spread(bars: readonly Bar[], rows: number): number[] {
   const gaps = new Array<number>(rows + 1).fill(GAP);
-  for (const { from, to } of [...bars].sort((a, b) => a.to - a.from - (b.to - b.from))) {
+  for (const { from, to, labels } of [...bars].sort((a, b) => a.to - a.from - (b.to - b.from))) {
     const has = gaps.slice(from, to).reduce((sum, gap) => sum + gap, 0);
-    if (has < MIN_BAR_HEIGHT) gaps[to - 1]! += MIN_BAR_HEIGHT - has;
+    const needs = labels.length * LINE_HEIGHT + BAR_MARGIN;
+    if (has < needs) gaps[from]! += needs - has;
   }
 
   const y = [TOP];

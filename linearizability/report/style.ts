@@ -43,6 +43,7 @@ text.tick { text-anchor: middle; } \
 text.label { text-anchor: end; }
 text.client, text.request { font-weight: 600; } \
 text.bandname { fill: light-dark(#96483b, #f0a79c); font-size: 11px; } \
+text.remark { font-size: 12px; font-weight: 600; fill: var(--bad); }
 text.words { font-size: 10px; fill: #fff; pointer-events: none; }
 .grid { stroke: var(--line); } \
 rect.band { fill: var(--band); opacity: .5; } \

@@ -104,7 +104,7 @@ test("a full tree raises an alarm on all servers, outlasts a restart, and can be
   const data = Buffer.alloc(600_000);
   await zk.create("/first", data);
   await zk.create("/second", data);
-  await expect(zk.create("/third")).rejects.toThrow(BadArguments);
+  await expect(zk.create("/third", "data")).rejects.toThrow(BadArguments);
 
   await ensemble.stopAll();
   expect(ensemble.logs).toMatch(/A request is refused: the tree has reached .*zoetrope.treeMemory/);
@@ -116,5 +116,5 @@ test("a full tree raises an alarm on all servers, outlasts a restart, and can be
   });
 
   await zk.delete("/first");
-  await zk.create("/third");
+  await zk.create("/third", "data");
 });

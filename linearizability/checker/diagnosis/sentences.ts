@@ -1,12 +1,12 @@
 /**
  * Says in plain sentences what is wrong with an answer:
  *
- *     p2 read /a = "0" after it had seen /ready = "yes". p1 wrote /a = "new" before /ready, so
- *   "new"
- *     was expected.
+ *     Client 2 read /a = "0" after it had seen /ready = "yes". But client 1 wrote /a = "new" before
+ *     /ready, so "new" was expected.
  */
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeRequest, quote } from "../findings/describe.ts";
+import { capitalized } from "../findings/phrases.ts";
 import type { Effect } from "../replay/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import { parentOf } from "../search/partitions.ts";
@@ -28,8 +28,8 @@ class Narrator {
   tell(): string {
     const [circumstance, cause] = this.#explanation();
     const { expected } = this.#evidence;
-    const conclusion = `${cause}, so ${expected} was expected.`;
-    return `${this.#answer()}${circumstance}. ${conclusion}${this.#hint()}`;
+    const conclusion = `But ${cause}, so ${expected} was expected.`;
+    return `${capitalized(this.#answer())}${circumstance}. ${conclusion}${this.#hint()}`;
   }
 
   /** Recorders often take a lost connection for a failure. */
@@ -41,7 +41,7 @@ class Narrator {
     return isUnsent ? ' If that request had been sent, record its end as "info".' : "";
   }
 
-  /** `p2 read /a = "0"`. */
+  /** `client 2 read /a = "0"`. */
   #answer(): string {
     const operations = this.#operations;
     const { culprit, path, aspect, actual } = this.#evidence;
@@ -72,7 +72,7 @@ class Narrator {
       const end = sessionEnd < 0 ? "had expired" : `had been closed by ${this.#client(sessionEnd)}`;
       return [this.#afterUpdate(), `${path} is ephemeral, and its session ${end}`];
     }
-    if (missed === null) return ["", `Nothing had created ${path} by then`];
+    if (missed === null) return ["", `nothing had created ${path} by then`];
 
     const isGone = aspect === "missing" || (aspect === "result" && actual !== "NODEEXISTS");
     const isEphemeralGone = missed.owner !== 0 && isGone && expected !== "NOCHILDRENFOREPHEMERALS";
@@ -87,16 +87,16 @@ class Narrator {
     const { culprit, shown, aspect } = this.#evidence;
     if (aspect !== "value" && aspect !== "present") return null;
     if (shown === null)
-      return op[culprit] === Op.getData ? "No request has written that value" : null;
+      return op[culprit] === Op.getData ? "no request has written that value" : null;
 
     const write = `${this.#client(shown.op)}'s ${describeRequest(this.#operations, shown.op)}`;
     if (outcome[shown.op] === Outcome.fail) {
-      return `That comes only from ${write}, which failed with ${err[shown.op]}`;
+      return `that comes only from ${write}, which failed with ${err[shown.op]}`;
     }
 
     const isOwnLater = this.#areOfOneClient(shown.op, culprit) && shown.op > culprit;
     const isLater = isOwnLater || invoked[shown.op]! > completed[culprit]!;
-    return isLater ? `That comes from ${write}, a later request` : null;
+    return isLater ? `that comes from ${write}, a later request` : null;
   }
 
   #whyMissed(missed: Effect): readonly [circumstance: string, cause: string] {
@@ -105,7 +105,7 @@ class Narrator {
 
     switch (reason?.kind) {
       case "own write":
-        return [this.#afterSync(), `Before that, ${wrote} in the same session`];
+        return [this.#afterSync(), `before that, ${wrote} in the same session`];
 
       case "acknowledged": {
         const what = this.#operations.op[reason.request] === Op.sync ? "sync" : "request";
@@ -124,7 +124,7 @@ class Narrator {
       }
 
       default:
-        return ["", `According to the earlier answers, the last change was that ${wrote}`];
+        return ["", `according to the earlier answers, the last change was that ${wrote}`];
     }
   }
 
@@ -151,7 +151,7 @@ class Narrator {
   }
 
   #client(i: number): string {
-    return `p${this.#operations.proc[i]}`;
+    return `client ${this.#operations.proc[i]}`;
   }
 
   #areOfOneClient(a: number, b: number): boolean {

@@ -84,10 +84,10 @@ export function describeAnswer(operations: Operations, i: number): string {
   }
 }
 
-/** With the client: `p3: setData /r/1 "5" → ok v4`. */
+/** With the client: `client 3: setData /r/1 "5" → ok v4`. */
 export function describeOp(operations: Operations, i: number): string {
   const request = describeRequest(operations, i);
-  return `p${operations.proc[i]}: ${request} ${describeAnswer(operations, i)}`;
+  return `client ${operations.proc[i]}: ${request} ${describeAnswer(operations, i)}`;
 }
 
 function describeSub({ op, args }: KeeperOperation): string {
@@ -132,12 +132,11 @@ export function describeDifference(
   const missing = without(expected, actual);
   const surplus = without(actual, expected);
 
-  const count = (names: readonly string[]): string =>
-    `${names.length} ${names.length === 1 ? "name" : "names"}`;
+  const count = (names: readonly string[]): string => `a list of ${counted(names.length, "name")}`;
   const also = (some: readonly string[]): string =>
-    some.length === 0 ? "" : `, with ${describeNames(some)}`;
+    some.length === 0 ? "" : ` with ${describeNames(some)}`;
   const but = (some: readonly string[]): string =>
-    some.length === 0 ? "" : `, without ${describeNames(some)}`;
+    some.length === 0 ? "" : ` without ${describeNames(some)}`;
 
   return {
     expected: `${count(expected)}${also(missing)}${but(surplus)}`,

@@ -58,7 +58,7 @@ export interface Violation {
   /** Short name of the anomaly: "lost write". */
   readonly anomaly: string;
 
-  /** One sentence with the facts. */
+  /** A few plain sentences: what a client saw, and why that is wrong (phrases.ts). */
   readonly summary: string;
 
   /** The history cannot tell whether one of these properties is broken instead. */
@@ -73,6 +73,12 @@ export interface Violation {
    */
   readonly line: number;
 
+  /** Whether the event or the change of a connection in that line is wrong, and no operation. */
+  readonly blamesLine?: boolean;
+
+  /** The lines of further watch events that the summary speaks of. */
+  readonly eventLines?: readonly number[];
+
   /** Position in the order of txns; -1 if it has none. */
   readonly zxid: number;
 
@@ -85,6 +91,11 @@ export interface Violation {
 
   /** The server that has ended by itself, if that is the violation. */
   readonly crashedServer?: number;
+}
+
+/** The operation that a report marks as wrong; -1 if there is none. */
+export function culpritOf({ ops, blamesLine }: Violation): number {
+  return blamesLine ? -1 : (ops[0] ?? -1);
 }
 
 /** Whether the search has found the violation, and not the replay. */

@@ -10,7 +10,8 @@
 
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
+import { hex } from "../findings/describe.ts";
+import { clientDid, clientsRequest } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
@@ -242,8 +243,8 @@ class BlackBox {
       rule: "black box",
       anomaly: "phantom write",
       summary:
-        `${describeOp(operations, seenBy)} shows that ${path} was ${what} at ${hex(zxid)}, ` +
-        "but no recorded request can have done that.",
+        `${clientDid(operations, seenBy)}. The answer says that ${path} was ${what} by ` +
+        `transaction ${hex(zxid)}. But no recorded request can have done that.`,
       ops: [seenBy],
       line: operations.completeLine[seenBy]!,
       zxid,
@@ -258,8 +259,9 @@ class BlackBox {
       rule: "3 uniqueness",
       anomaly: "two writes with one zxid",
       summary:
-        `Two writes were both answered with ${hex(zxid)}: ` +
-        `${describeOp(operations, other)} and ${describeOp(operations, i)}.`,
+        `The servers gave the same zxid, ${hex(zxid)}, to two writes: ` +
+        `${clientsRequest(operations, other)}, and ${clientsRequest(operations, i)}. But each ` +
+        "write must have its own place in the order.",
       ops: [i, other],
       line: operations.completeLine[i]!,
       zxid,

@@ -56,7 +56,8 @@ function checkReported({ digests }: History, findings: Findings): void {
       rule: "digests",
       anomaly: "servers with different trees",
       summary:
-        `At ${formatZxid(zxid as Zxid)} the tree's digest is ` +
+        "The servers have different znodes after the same transaction, " +
+        `${formatZxid(zxid as Zxid)}. The digest (checksum) of the tree is ` +
         `${[commonest, ...others].join(", ")}.${since}`,
       expected: commonest!,
       actual: others.join(", "),
@@ -96,8 +97,8 @@ class DigestReplay {
           rule: "digests",
           anomaly: "digest in the log differs",
           summary:
-            `Transaction ${formatZxid(txn.zxid)} was logged with a digest that the ` +
-            "tree does not have after it.",
+            `With transaction ${formatZxid(txn.zxid)}, the leader logged a digest (checksum) of ` +
+            "its tree. But the logged transactions lead to another tree.",
           ops: [],
           line: -1,
           zxid: txn.zxid,
@@ -111,8 +112,8 @@ class DigestReplay {
           rule: "digests",
           anomaly: "snapshot with another tree",
           summary:
-            `${name}, replayed up to ${formatZxid(txn.zxid)}, differs from the tree that ` +
-            "the log gives at that zxid.",
+            `A server that starts from ${name} gets wrong znodes. After transaction ` +
+            `${formatZxid(txn.zxid)}, they differ from those that the log alone gives.`,
           ops: [],
           line: -1,
           zxid: txn.zxid,

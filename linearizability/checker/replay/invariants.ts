@@ -16,7 +16,8 @@ import { epochOf, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
+import { hex } from "../findings/describe.ts";
+import { clientDid, request, stateAt } from "../findings/phrases.ts";
 import type { Findings, Property } from "../findings/violation.ts";
 import { isFailedMulti } from "./requests.ts";
 import { txnTimeUs } from "./sessions.ts";
@@ -37,13 +38,37 @@ const PER_SESSION_INVARIANTS = [
 ];
 
 const REPORTED_AS: Readonly<
-  Record<(typeof PER_SESSION_INVARIANTS)[number]["name"], readonly [Property, anomaly: string]>
+  Record<
+    (typeof PER_SESSION_INVARIANTS)[number]["name"],
+    readonly [Property, anomaly: string, lead: string]
+  >
 > = {
-  WritesInOrder: ["C2 FIFO client order", "writes out of order"],
-  CloseIsFinal: ["S3 expiry is final", "write after the session's end"],
-  AcknowledgedIsCommitted: ["C5 durability", "lost write"],
-  NoWriteReturns: ["P4 no write returns", "write of an older connection returns"],
-  ConnectedMeansAlive: ["P5 a lock has one holder", "client believes in an expired session"],
+  WritesInOrder: [
+    "C2 FIFO client order",
+    "writes out of order",
+    "The servers executed a client's writes in another order than it had sent them.",
+  ],
+  CloseIsFinal: [
+    "S3 expiry is final",
+    "write after the session's end",
+    "The servers executed a write of a session that had already ended.",
+  ],
+  AcknowledgedIsCommitted: [
+    "C5 durability",
+    "lost write",
+    "A server acknowledged a write that is not in the committed log.",
+  ],
+  NoWriteReturns: [
+    "P4 no write returns",
+    "write of an older connection returns",
+    "A write from a broken connection took effect after its client had reconnected and got " +
+      "answers.",
+  ],
+  ConnectedMeansAlive: [
+    "P5 a lock has one holder",
+    "client believes in an expired session",
+    "A session expired so soon after an answer that its client still relied on its locks.",
+  ],
 };
 
 /** Checks the invariants for each session, and that no answer shows an uncommitted txn. */
@@ -58,16 +83,19 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
       if (holds(view)) continue;
 
       const ops = culprits(all, (some) => !holds(sessions.viewOf(some)));
-      const [property, anomaly] = REPORTED_AS[name];
+      // The write that returns is the wrong one, although it was sent first.
+      if (name === "NoWriteReturns") ops.reverse();
+
+      const [property, anomaly, lead] = REPORTED_AS[name];
       const facts = [
-        ...ops.map((i) => sessions.describe(i)),
+        ...ops.toSorted((a, b) => a - b).map((i) => sessions.describe(i)),
         ...sessions.describeEnd(all[0]!),
-      ].join("; ");
+      ].join(" ");
       findings.add({
         property,
         rule: RULE,
         anomaly,
-        summary: `${name} fails: ${facts}.`,
+        summary: `${lead} ${facts}`,
         expected: sentence,
         ops,
         line: operations.completeLine[ops[0]!]!,
@@ -223,12 +251,14 @@ class SessionViews {
     const { operations } = this.#history;
     const row = this.#rows.get(i);
     const asked =
-      `${describeOp(operations, i)}, ` +
-      `sent at ${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]},`;
-    if (operations.zxid[i]! > 0) return `${asked} was answered at ${hex(operations.zxid[i]!)}`;
+      `Client ${operations.proc[i]} sent its ${request(operations, i)} at ` +
+      `${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]}`;
+    if (operations.zxid[i]! > 0)
+      return `${asked}, and was answered at ${hex(operations.zxid[i]!)}.`;
 
-    const txn = row === undefined ? "" : ` and is transaction ${hex(this.#timeline.zxids[row]!)}`;
-    return `${asked} got no answer${txn}`;
+    const txn =
+      row === undefined ? "" : ` It became transaction ${hex(this.#timeline.zxids[row]!)}.`;
+    return `${asked}, and got no answer.${txn}`;
   }
 
   describeEnd(i: number): string[] {
@@ -240,8 +270,8 @@ class SessionViews {
       `${seconds(txnTimeUs(this.#history, this.#timeline, row))} with ` +
       `${hex(this.#timeline.zxids[row]!)}`;
     return [
-      `the session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, ` +
-        `expired at ${at}`,
+      `The session, whose timeout is ${seconds(this.#timeouts.get(session) ?? 0)}, ` +
+        `expired at ${at}.`,
     ];
   }
 
@@ -294,7 +324,7 @@ function cxidOf(op: number): number {
 
 /** Each epoch has committed a prefix of its txns; no reply may name a later one. */
 function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: Findings): void {
-  const { name, sentence, holds } = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
+  const { sentence, holds } = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
   const committed = new Map<number, number>();
   for (const zxid of zxids) committed.set(epochOf(zxid as Zxid), zxid);
 
@@ -311,8 +341,8 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
       rule: RULE,
       anomaly: "answer shows an uncommitted transaction",
       summary:
-        `${name} fails: ${describeOp(operations, i)} was answered at ${hex(seenZxid)}, ` +
-        `but that epoch has committed nothing after ${hex(committedZxid)}.`,
+        `${clientDid(operations, i)}, in ${stateAt(seenZxid)}. But that transaction was never ` +
+        `committed: its epoch ends with ${hex(committedZxid)}.`,
       expected: sentence,
       ops: [i],
       line: operations.completeLine[i]!,

@@ -189,7 +189,9 @@ function checkOrder(log: ServerLog, findings: Findings): void {
       property: "Z3 total order",
       rule: RULE,
       anomaly: "log goes backwards",
-      summary: `${log.name} logged ${hex(zxid)} after ${hex(after)} (${file}).`,
+      summary:
+        `In the log of ${log.name}, transaction ${hex(zxid)} comes after ${hex(after)} ` +
+        `(${file}). But zxids must only grow.`,
       ops: [],
       line: -1,
       zxid,
@@ -207,8 +209,8 @@ function checkBreaks({ log, holes }: Coverage, findings: Findings): void {
       rule: RULE,
       anomaly: "gap in a log",
       summary:
-        `${log.name} has a gap: ${hex(before)} is followed by ${hex(next)}, and no snapshot ` +
-        "contains the transactions between them.",
+        `The log of ${log.name} has a gap: transaction ${hex(before)} is followed by ` +
+        `${hex(next)}, and no snapshot contains the transactions between them.`,
       ops: [],
       line: -1,
       zxid: next,
@@ -323,7 +325,9 @@ function reportFork(
     property: "Z2 agreement",
     rule: RULE,
     anomaly: "fork",
-    summary: `${log.name} and ${otherLog.name} logged different transactions as ${hex(zxid)}.`,
+    summary:
+      `The logs of ${log.name} and ${otherLog.name} have different transactions with the ` +
+      `same zxid, ${hex(zxid)}.`,
     expected: `${log.name}: ${describeTxn(one)}`,
     actual: `${otherLog.name}: ${describeTxn(other)}`,
     ops: [],

@@ -9,7 +9,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Connection } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { describeOp } from "../findings/describe.ts";
+import { clientDid } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
 import { FaultFreePeriods, outagesOf } from "../run/fault-free-periods.ts";
 import type { Timeline } from "./timeline.ts";
@@ -69,13 +69,13 @@ export function checkOverdueSessions(
     const end = closed?.get(session) ?? history.endedAt;
     const since = (at: number): string => `${((at - last.t) / 1e6).toFixed(1)} s`;
     const intro =
-      `The client of ${last.session} (p${last.proc}) was gone at ${(last.t / 1e6).toFixed(1)} s, ` +
-      `and its timeout is ${timeoutMs} ms.`;
+      `Client ${last.proc} lost its last connection at ${(last.t / 1e6).toFixed(1)} s, so ` +
+      `its session ${last.session} should have expired ${timeoutMs} ms later.`;
 
     if (lastSighting !== undefined && isOverdue(history.operations.invoked[lastSighting]!)) {
       const text =
-        `${since(history.operations.invoked[lastSighting]!)} later its session still lives: ` +
-        `${describeOp(history.operations, lastSighting)} shows its ephemeral node.`;
+        `But ${since(history.operations.invoked[lastSighting]!)} later, its ephemeral node ` +
+        `was still there: ${clientDid(history.operations, lastSighting)}.`;
       add(
         `${intro} ${text}`,
         [lastSighting, ...createOf(history, lastSighting)],
@@ -83,8 +83,8 @@ export function checkOverdueSessions(
       );
     } else if (closed !== null && isOverdue(end)) {
       const text = closed.has(session)
-        ? `Its session was closed ${since(end)} later.`
-        : `No committed transaction closed its session, in ${since(end)}.`;
+        ? `But the servers closed it only after ${since(end)}.`
+        : `But after ${since(end)}, the servers had still not closed it.`;
       add(`${intro} ${text}`, [], last.line);
     }
   }

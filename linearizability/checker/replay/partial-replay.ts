@@ -14,7 +14,8 @@ import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isSubtreeRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { sizeOfValue } from "../../history/values.ts";
-import { describeOp, hex, quote } from "../findings/describe.ts";
+import { hex, quote } from "../findings/describe.ts";
+import { clientDid, clientsRequest } from "../findings/phrases.ts";
 import type { Findings, Property } from "../findings/violation.ts";
 import { type HiddenTxns, tellsEffect } from "./hidden-txns.ts";
 import { childOf } from "./keeper.ts";
@@ -400,8 +401,9 @@ class PartialReplay {
       if (this.#removedByKeeper.has(above)) return;
     }
     this.#unjudged.vanished.push(
-      `${path} is gone, although no recorded request has deleted it: see ` +
-        `${describeOp(operations, createdBy)}, and then ${describeOp(operations, op)}.`,
+      `${path} is gone, although no recorded request has deleted it. It came from ` +
+        `${clientsRequest(operations, createdBy)}, and was missing at ` +
+        `${clientsRequest(operations, op)}.`,
     );
   }
 
@@ -454,7 +456,7 @@ class PartialReplay {
       property,
       rule: "black box",
       anomaly,
-      summary: `${this.#describe(this.#now)} implies that ${text}.`,
+      summary: `${clientDid(this.#operations, op)}. That means that ${text}.`,
       ops: earlier.op < 0 || earlier.op === op ? [op] : [op, earlier.op],
       line: this.#operations.completeLine[op]!,
       zxid,
@@ -463,7 +465,7 @@ class PartialReplay {
   }
 
   #describe({ op, zxid }: Moment): string {
-    return `${describeOp(this.#operations, op)} (at ${hex(zxid)})`;
+    return `${clientsRequest(this.#operations, op)} (zxid ${hex(zxid)})`;
   }
 }
 

@@ -13,7 +13,8 @@ import { parentOf } from "../../../spec/models/znode-tree.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { History } from "../../history/history.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
+import { hex } from "../findings/describe.ts";
+import { clientDid, clientsRequest, did, stateAt } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
 import { type Effect, effectsOf } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
@@ -85,8 +86,9 @@ function reportWriteOutOfOrder(
     rule: "6 real time",
     anomaly: "order against real time",
     summary:
-      `${describeOp(operations, i)} was answered before ${describeOp(operations, later)} was ` +
-      `sent, but is ordered after it (${hex(orderedAt[i]!)} after ${hex(orderedAt[later]!)}).`,
+      `${clientDid(operations, i)}. Only after that answer, ` +
+      `${clientsRequest(operations, later)} was sent. But the servers put that later write ` +
+      `first (as transaction ${hex(orderedAt[later]!)}, before ${hex(orderedAt[i]!)}).`,
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: orderedAt[i]!,
@@ -107,8 +109,9 @@ function reportAnswerFromFuture(
     rule: "6 real time",
     anomaly: "answer from the future",
     summary:
-      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, before ` +
-      `${describeOp(operations, later)}, ordered at ${hex(orderedAt[later]!)}, was sent.`,
+      `${clientDid(operations, i)}. By its zxid, that answer already includes ` +
+      `${clientsRequest(operations, later)} (transaction ${hex(orderedAt[later]!)}). But ` +
+      "that write had not been sent yet.",
     ops: [i, later],
     line: operations.completeLine[i]!,
     zxid: orderedAt[i]!,
@@ -229,9 +232,10 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
         ...kind,
         rule: "7 sync",
         summary:
-          `${describeOp(operations, i)} reads at ${hex(orderedAt[i]!)}, ` +
-          `though ${describeOp(operations, missed)} had been answered ` +
-          `at ${hex(orderedAt[missed]!)} before the sync ahead of it was sent.`,
+          `Client ${operations.proc[i]} sent a sync, and then ${did(operations, i)}. But that ` +
+          `answer is out of date. Before the sync was sent, client ${operations.proc[missed]} ` +
+          `${did(operations, missed)}. That was ${stateAt(orderedAt[missed]!)}, and the server ` +
+          `had only reached ${hex(orderedAt[i]!)}.`,
         ops: [i, floor.sync, missed],
         line: operations.completeLine[i]!,
         zxid: orderedAt[i]!,
@@ -285,9 +289,10 @@ function reportSyncBehind(
     ...kind,
     rule: "7 sync",
     summary:
-      `${describeOp(operations, i)} was answered at ${hex(orderedAt[i]!)}, though ` +
-      `${describeOp(operations, missed)} had been answered at ` +
-      `${hex(orderedAt[missed]!)} before it was sent.`,
+      `Client ${operations.proc[i]} got the answer to a sync from a server that had only ` +
+      `reached transaction ${hex(orderedAt[i]!)}. But before the sync was sent, client ` +
+      `${operations.proc[missed]} ${did(operations, missed)}, in ` +
+      `${stateAt(orderedAt[missed]!)}. The server should have caught up first.`,
     ops: [i, missed],
     line: operations.completeLine[i]!,
     zxid: orderedAt[i]!,

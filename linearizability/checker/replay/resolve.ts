@@ -16,7 +16,8 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
+import { hex } from "../findings/describe.ts";
+import { clientDid, clientsRequest, request } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
 import { mayCause, writeOf } from "./requests.ts";
@@ -159,8 +160,9 @@ class Resolver {
         rule: "3 uniqueness",
         anomaly: "two writes with one zxid",
         summary:
-          `Two writes were both answered with ${hex(zxid)}: ` +
-          `${this.#describe(other)} and ${this.#describe(i)}.`,
+          `The servers gave the same zxid, ${hex(zxid)}, to two writes: ` +
+          `${clientsRequest(operations, other)}, and ${clientsRequest(operations, i)}. But each ` +
+          "write must have its own place in the order.",
         ops: [i, other],
         line: operations.completeLine[i]!,
         zxid,
@@ -178,8 +180,8 @@ class Resolver {
         rule: "1 logs",
         anomaly: "answered with another's zxid",
         summary:
-          `${this.#describe(i)} was answered with ${hex(zxid)}, which is ` +
-          "another request's transaction.",
+          `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But in the servers' logs, ` +
+          "that transaction belongs to another request.",
         actual: describeTxn(this.#log.txn(row)),
         ops: [i],
         line: operations.completeLine[i]!,
@@ -209,8 +211,8 @@ class Resolver {
       // may be lost too.
       anomaly: wasRefused ? "lost refusal" : "lost write",
       summary:
-        `${this.#describe(i)} was ${wasRefused ? "refused" : "acknowledged"} at ` +
-        `${hex(zxid)}. ${where}.`,
+        `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But the servers have lost ` +
+        `that transaction. ${where}.`,
       ops: [i],
       line: operations.completeLine[i]!,
       zxid,
@@ -323,8 +325,8 @@ class Resolver {
       rule: "2 unknown writes",
       anomaly: "refused, yet it happened",
       summary:
-        `${this.#describe(i)} was refused with ${operations.err[i]}, ` +
-        `but it is transaction ${hex(zxid)}.`,
+        `${clientDid(operations, i)}. But the servers executed it all the same, as ` +
+        `transaction ${hex(zxid)}.`,
       actual: describeTxn(this.#log.txn(row)),
       ops: [i],
       line: operations.completeLine[i]!,
@@ -383,10 +385,11 @@ class Resolver {
           anomaly: original === undefined ? "invented transaction" : "applied twice",
           summary:
             original === undefined
-              ? `Transaction ${hex(zxid)} belongs to a request that its ` +
-                `client never sent: ${txn}.`
-              : `${this.#describe(original)} is in the log ` +
-                `as ${hex(this.#orderedAt[original]!)} and again as ${hex(zxid)}.`,
+              ? `The servers executed a request that no client has sent: ${txn} (transaction ` +
+                `${hex(zxid)}).`
+              : `Client ${operations.proc[original]} sent its ${request(operations, original)} ` +
+                "once. But the servers executed it twice, as the transactions " +
+                `${hex(this.#orderedAt[original]!)} and ${hex(zxid)}.`,
           actual: txn,
           ops: original === undefined ? [] : [original],
           line: -1,
@@ -394,10 +397,6 @@ class Resolver {
         });
       }
     }
-  }
-
-  #describe(i: number): string {
-    return describeOp(this.#history.operations, i);
   }
 }
 

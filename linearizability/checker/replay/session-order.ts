@@ -9,8 +9,9 @@
  */
 
 import type { History } from "../../history/history.ts";
-import { isOutOfBand, isWrite, Outcome } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
+import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
+import { hex } from "../findings/describe.ts";
+import { clientDid, did, request, stateAt } from "../findings/phrases.ts";
 import type { Findings, Property } from "../findings/violation.ts";
 import { clientOf } from "./real-time.ts";
 import { Fate, type Timeline } from "./timeline.ts";
@@ -38,7 +39,6 @@ export function checkSessionOrder(
 ): void {
   const { fate, orderedAt } = timeline;
   const { outcome, conn, completeLine, zxid } = operations;
-  const describe = (i: number): string => describeOp(operations, i);
 
   const clients = new Map<number, Client>();
   for (let i = 0; i < operations.count; i++) {
@@ -67,16 +67,18 @@ export function checkSessionOrder(
 
     if (answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
       const summary =
-        `${describe(i)} was answered before ${describe(answered)}, which was sent ` +
-        "first on the same connection.";
+        `Client ${operations.proc[i]} sent its ${request(operations, answered)}, and then its ` +
+        `${request(operations, i)} on the same connection. But the server answered the second ` +
+        "request first.";
       report("C2 FIFO client order", "replies out of order", i, answered, summary);
     }
     client.answered = i;
 
     if (seen >= 0 && zxid[i]! < zxid[seen]!) {
       const summary =
-        `${describe(i)} was answered at ${hex(zxid[i]!)} ` +
-        `after ${describe(seen)} at ${hex(zxid[seen]!)}: the client went back in time.`;
+        `${clientDid(operations, seen)}, in ${stateAt(zxid[seen]!)}. Later it ` +
+        `${did(operations, i)}. But that answer is from an older state, the one after ` +
+        `${hex(zxid[i]!)}: the client went back in time.`;
       report("C4 single system image", "zxid goes back", i, seen, summary);
     } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
       reportEarlyEffect(i, zxid[i]!, seen);
@@ -95,16 +97,18 @@ export function checkSessionOrder(
 
     if (written >= 0 && orderedAt[i]! < orderedAt[written]!) {
       const summary =
-        `${describe(i)} took effect at ${hex(orderedAt[i]!)}, before ${describe(written)} at ` +
-        `${hex(orderedAt[written]!)}, which was sent first.`;
+        `Client ${operations.proc[i]} sent its ${request(operations, written)}, and then its ` +
+        `${request(operations, i)}. But the servers executed the second one first (as ` +
+        `transaction ${hex(orderedAt[i]!)}, before ${hex(orderedAt[written]!)}).`;
       report("C2 FIFO client order", "writes out of order", i, written, summary);
     }
     if (written < 0 || orderedAt[i]! > orderedAt[written]!) client.written = i;
 
     if (skipped >= 0 && conn[skipped] === conn[i]) {
       const summary =
-        `${describe(i)} took effect, ` +
-        `but not ${describe(skipped)}, sent before it on the same connection.`;
+        `Client ${operations.proc[i]} sent its ${request(operations, skipped)}, and then its ` +
+        `${request(operations, i)} on the same connection. But the servers executed only the ` +
+        "second one. A broken connection may lose only the last requests.";
       report("C2 FIFO client order", "hole in the applied prefix", i, skipped, summary);
     }
   }
@@ -115,18 +119,41 @@ export function checkSessionOrder(
     return wasSent && outcome[i] === Outcome.info && fate[i] === Fate.none;
   }
 
-  function reportEarlyEffect(i: number, txnZxid: number, earlier: number): void {
+  /** An answer reflects a write that its client sent later. That answer is the wrong one. */
+  function reportEarlyEffect(write: number, txnZxid: number, seen: number): void {
+    const anomaly = "effect before its turn";
+    const read = findings.isFull(anomaly) ? -1 : earlierReadOf(write, txnZxid);
     const summary =
-      `${describe(i)} is transaction ${hex(txnZxid)}, which ${describe(earlier)}, sent ` +
-      "before it, has already seen.";
-    report("C2 FIFO client order", "effect before its turn", i, earlier, summary);
+      read >= 0
+        ? `${clientDid(operations, read)}. But it sent the ${request(operations, write)} only ` +
+          "after that read."
+        : `${clientDid(operations, seen)}. By its zxid, that answer already includes the ` +
+          `client's ${request(operations, write)} (transaction ${hex(txnZxid)}). But the client ` +
+          "sent that write only afterwards.";
+    report("C2 FIFO client order", anomaly, read >= 0 ? read : seen, write, summary);
+  }
+
+  /** An earlier read of the same client that shows the value of this write; -1 if there is none. */
+  function earlierReadOf(write: number, txnZxid: number): number {
+    const { op, path, data } = operations;
+    return op
+      .subarray(0, write)
+      .findLastIndex(
+        (kind, i) =>
+          kind === Op.getData &&
+          outcome[i] === Outcome.ok &&
+          zxid[i]! >= txnZxid &&
+          path[i] === path[write] &&
+          data[i] === data[write] &&
+          clientOf(operations, i) === clientOf(operations, write),
+      );
   }
 
   function report(
     property: Property,
     anomaly: string,
     i: number,
-    earlier: number,
+    other: number,
     summary: string,
   ): void {
     findings.add({
@@ -134,7 +161,7 @@ export function checkSessionOrder(
       rule: "8 session order",
       anomaly,
       summary,
-      ops: [i, earlier],
+      ops: [i, other],
       line: completeLine[i]!,
       zxid: orderedAt[i]!,
       path: operations.path[i]!,
@@ -179,11 +206,12 @@ export function checkLastZxidSeen({ operations, connections }: History, findings
       rule: "8 session order",
       anomaly: "client forgets what it has seen",
       summary:
-        `p${proc} told its new server that the last zxid it had seen was ` +
-        `${hex(lastZxidSeen)}, but ${describeOp(operations, i)} had already been answered at ` +
-        `${hex(zxid[i]!)}.`,
+        `${clientDid(operations, i)}, in ${stateAt(zxid[i]!)}. But when it reconnected, it ` +
+        `told the server that it had seen only ${hex(lastZxidSeen)}. That is a fault of the ` +
+        "client library.",
       ops: [i],
       line,
+      blamesLine: true,
       zxid: zxid[i]!,
     });
   }
@@ -215,8 +243,10 @@ export function checkServersBehind({ operations, connections }: History, finding
       rule: "8 session order",
       anomaly: "zxid goes back",
       summary:
-        `${describeOp(operations, i)} was answered at ${hex(zxid[i]!)}, although the client had ` +
-        `told this server that it had seen ${hex(seen)}: the client went back in time.`,
+        `Client ${operations.proc[i]} reconnected, and told the server that it had seen ` +
+        `transaction ${hex(seen)}. Then it ${did(operations, i)}. But that answer is from an ` +
+        `older state, the one after ${hex(zxid[i]!)}. A server that is behind must refuse the ` +
+        "client.",
       ops: [i],
       line: completeLine[i]!,
       zxid: zxid[i]!,
@@ -242,7 +272,7 @@ export function checkBrokenConnections(
       property: "C2 FIFO client order",
       rule: "8 session order",
       anomaly: "answer that was not due",
-      summary: `p${proc} gave up its connection to server ${server}. ${broken}.`,
+      summary: `Client ${proc} got an invalid answer from server ${server}. ${broken}.`,
       ops: due < operations.count ? [due] : [],
       line,
       zxid: -1,

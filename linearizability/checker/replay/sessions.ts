@@ -10,7 +10,7 @@ import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Outcome } from "../../history/operations.ts";
-import { describeOp } from "../findings/describe.ts";
+import { clientDid, clientsRequest, stateAt } from "../findings/phrases.ts";
 import type { Findings, Property } from "../findings/violation.ts";
 import { FaultFreePeriods } from "../run/fault-free-periods.ts";
 import type { MergedLog } from "./merged-log.ts";
@@ -99,7 +99,8 @@ export function checkSessions(
         "session without a transaction",
         line,
         [],
-        `${name} was granted, but ${describeMissing("creates", session.orphanedCreate)}.`,
+        `A server gave a client the session ${name}. But ` +
+          `${describeMissing("creates", session.orphanedCreate)}.`,
         session.orphanedCreate?.zxid,
       );
       continue;
@@ -108,8 +109,8 @@ export function checkSessions(
     if (session.expiredLine >= 0 && session.closed < 0 && timeline.complete) {
       const line = session.expiredLine;
       const summary =
-        `The client of ${name} was told that it had expired, ` +
-        `but ${describeMissing("closes", session.orphanedClose)}.`;
+        `A server told a client that its session ${name} had expired. But ` +
+        `${describeMissing("closes", session.orphanedClose)}.`;
       add(
         "S9 an expired session is closed in the log",
         "expired without a close",
@@ -127,8 +128,8 @@ export function checkSessions(
       if (later > CLOCK_TOLERANCE_US && quiet.isCalmBetween(session.expiredAt, closedAt)) {
         const line = session.expiredLine;
         const summary =
-          `The client of ${name} was told that it had expired, ` +
-          `${formatMs(later)} before the leader closed it.`;
+          `A server told a client that its session ${name} had expired. But the session lived ` +
+          `on, and the leader closed it only ${formatMs(later)} later.`;
         add(
           "S9 an expired session is closed in the log",
           "expired before its close",
@@ -145,7 +146,7 @@ export function checkSessions(
         "expired too early",
         history.operations.completeLine[op]!,
         [op],
-        `${name} ${summary}`,
+        `The servers let the session ${name} expire ${summary}`,
       );
     });
   }
@@ -153,7 +154,7 @@ export function checkSessions(
 
 /** Says that the merged log lacks a session's txn, and which logs have that txn all the same. */
 function describeMissing(verb: "creates" | "closes", orphan: Orphan | null): string {
-  if (orphan === null) return `no log ${verb} it`;
+  if (orphan === null) return `no transaction in the servers' logs ${verb} that session`;
   return (
     `only the log of ${orphan.holders} ${verb} it, at ${formatZxid(orphan.zxid as Zxid)}. ` +
     "The other servers went on without that transaction"
@@ -200,8 +201,9 @@ function checkReadsAfterEnd(
       rule: "10 sessions",
       anomaly: "answer after the session's end",
       summary:
-        `${name} was closed at ${formatZxid(end as Zxid)}; ` +
-        `${describeOp(operations, i)} was answered at ${formatZxid(zxid as Zxid)} all the same.`,
+        `${clientDid(operations, i)}, in ${stateAt(zxid)}. But its session ${name} had ` +
+        `already ended with transaction ${formatZxid(end as Zxid)}, so the server should have ` +
+        "refused the request.",
       ops: [i],
       line: operations.completeLine[i]!,
       zxid,
@@ -306,8 +308,9 @@ function checkEarlyExpiry(
   const zxid = formatZxid(timeline.zxids[closed]! as Zxid);
   add(
     servedOp,
-    `was closed at ${zxid}, ${formatMs(at - servedAt)} after ` +
-      `${describeOp(history.operations, servedOp)} had been sent; its timeout is ${timeoutMs} ms.`,
+    `only ${formatMs(at - servedAt)} after ` +
+      `${clientsRequest(history.operations, servedOp)}, which they had answered. But the ` +
+      `session's timeout is ${timeoutMs} ms. The expiry is transaction ${zxid}.`,
   );
 }
 

@@ -584,14 +584,14 @@ class Replay {
   ): void {
     const session = this.#history.operations.sessions.text(owner);
     const what = property.startsWith("S1")
-      ? "is created although it exists already"
-      : "writes although it has already ended";
+      ? `creates the session ${session}. But that session exists already`
+      : `is a write of the session ${session}. But that session had already ended`;
 
     this.#findings.add({
       property,
       rule: "10 sessions",
       anomaly,
-      summary: `${session} ${what}, at ${formatZxid(zxid as Zxid)}.`,
+      summary: `Transaction ${formatZxid(zxid as Zxid)} ${what}.`,
       ops: i < 0 ? [] : [i],
       line: i < 0 ? -1 : this.#history.operations.completeLine[i]!,
       zxid,
@@ -609,8 +609,9 @@ class Replay {
       rule: "10 sessions",
       anomaly: "close deletes the wrong nodes",
       summary:
-        `The close of ${this.#history.operations.sessions.text(sessionId)} at ` +
-        `${formatZxid(zxid as Zxid)} deletes ${actual}; the session owns ${expected}.`,
+        `When the session ${this.#history.operations.sessions.text(sessionId)} ended, the ` +
+        `servers deleted the wrong ephemeral nodes. Transaction ${formatZxid(zxid as Zxid)} ` +
+        `lists ${actual}. But the session owned ${expected}.`,
       expected,
       actual,
       ops: [],
@@ -627,8 +628,8 @@ class Replay {
       rule: "4 replay",
       anomaly: "transaction that cannot be applied",
       summary:
-        `Transaction ${formatZxid(zxid)} (type ${body.type}) cannot be applied to ` +
-        `the tree at its place: ${reason}.`,
+        `The servers committed transaction ${formatZxid(zxid)} (type ${body.type}). But after ` +
+        `the transactions before it, it should have failed: ${reason}.`,
       ops: [],
       line: -1,
       zxid: at,

@@ -8,7 +8,7 @@ import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { describeRequest, hex } from "../findings/describe.ts";
+import { clientsRequest, request, stateAt } from "../findings/phrases.ts";
 import type { Property, Violation } from "../findings/violation.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
@@ -47,13 +47,15 @@ export function blameWrite(
   const before = writesTo(path, history, timeline).filter(
     (event) => event.zxid < zxid && event.op >= 0,
   );
+  const reaction = hint === "Z1" ? "The servers logged" : "The result was";
   return {
     property,
     rule: "4 replay",
     anomaly,
     summary:
-      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
-      `After the writes before its zxid ${hex(zxid)}, ${expected} was expected.`,
+      `Client ${operations.proc[i]} sent its ${request(operations, i)}. ${reaction}: ` +
+      `${actual}. But it should have been: ` +
+      `${expected}.${lastChange(history, path, before.at(-1))}`,
     expected,
     actual,
     ops: [i, ...before.slice(-2).map(({ op }) => op)],
@@ -61,6 +63,13 @@ export function blameWrite(
     zxid,
     path,
   };
+}
+
+/** A further sentence, about the write on which the right answer depends. */
+function lastChange({ operations }: History, path: string, write: PathEvent | undefined): string {
+  if (write?.kind === "closeSession") return ` ${path} was ephemeral, and its session had ended.`;
+  if (write === undefined || write.op < 0) return "";
+  return ` The last change of ${path} was ${clientsRequest(operations, write.op)}.`;
 }
 
 /** For a multi: the znode of the op that should have failed, otherwise of the first op. */
@@ -87,8 +96,9 @@ export function blameKeeperRead(
       ? "wrong answer about a subtree"
       : "wrong answer to a filtered list or a check",
     summary:
-      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
-      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
+      `Client ${operations.proc[i]} sent its ${request(operations, i)}. The answer was: ` +
+      `${actual}. But the server answered from ${stateAt(zxid)}, so it should have been: ` +
+      `${expected}.`,
     expected,
     actual,
     ops: [i],
@@ -126,8 +136,9 @@ export function blameRead(
     rule: "5 reads",
     anomaly,
     summary:
-      `p${operations.proc[i]} sent ${describeRequest(operations, i)} and got ${actual}. ` +
-      `The answer has the zxid ${hex(zxid)}, at which ${expected} was expected.`,
+      `Client ${operations.proc[i]} sent its ${request(operations, i)}. The answer was: ` +
+      `${actual}. But the server answered from ${stateAt(zxid)}, so it should have been: ` +
+      `${expected}.${lastChange(history, path, lastWrite)}`,
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],

@@ -6,6 +6,7 @@
 
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import type { WatchEvent } from "../../history/format.ts";
+import { describeChange } from "../findings/phrases.ts";
 import type { WatchedChange } from "./watched-changes.ts";
 
 /** The kinds of watches. `exist` is a watch that `exists` has set on a missing node. */
@@ -134,10 +135,11 @@ export class Watch {
   }
 
   describeNext(): string {
-    const change = this.#changes[this.#next];
-    return change === undefined
-      ? "nothing"
-      : `${change.kind} ${change.path} at ${formatZxid(change.zxid as Zxid)}`;
+    const next = this.#changes[this.#next];
+    if (next === undefined) return "nothing was changed";
+
+    const what = describeChange({ type: next.kind, path: next.path });
+    return `${what} (transaction ${formatZxid(next.zxid as Zxid)})`;
   }
 
   /**

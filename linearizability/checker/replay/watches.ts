@@ -14,8 +14,9 @@ import { range } from "d3-array";
 import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
-import { describeOp, hex } from "../findings/describe.ts";
-import type { Findings, LeftOut, Property } from "../findings/violation.ts";
+import { hex } from "../findings/describe.ts";
+import { clientsRequest, describeChange, did } from "../findings/phrases.ts";
+import type { Findings, LeftOut, Property, Violation } from "../findings/violation.ts";
 import type { Logins } from "./logins.ts";
 import { lowerBound } from "./merged-log.ts";
 import type { Timeline } from "./timeline.ts";
@@ -81,11 +82,14 @@ class Client {
   /** Zxid of the change that the last event on this connection reported. */
   lastEventZxid = 0;
 
+  /** The line of that event. */
+  lastEventLine = -1;
+
   /** No watch is due before this zxid. */
   nextDue = Number.POSITIVE_INFINITY;
 
   /** The latest events, to distinguish a duplicate event from an invented one. */
-  readonly recent: WatchEvent[] = [];
+  readonly recent: WithLine<WatchEvent>[] = [];
 }
 
 class WatchCheck {
@@ -516,8 +520,8 @@ class WatchCheck {
       {
         ops: [watch!.overdueBy, watch!.op, ...this.#causeOf(watch!.due)],
         summary:
-          `${this.#describe(watch!.overdueBy)} came before the event ${describeEvent(event)}, ` +
-          `though its zxid reflects that change at ${hex(watch!.due)}.`,
+          `${this.#describeOverdue(watch!)} But the event came only after that answer. It must ` +
+          "come first.",
       },
     );
     return true;
@@ -532,13 +536,17 @@ class WatchCheck {
   ): void {
     if (!isCatchingUp && zxid < client.lastEventZxid) {
       this.#report("W2 events in order", "events out of order", event.line, zxid, event.path, {
-        ops: this.#causeOf(zxid),
+        ops: [...this.#causeOf(zxid), ...this.#causeOf(client.lastEventZxid)],
+        blamesLine: true,
+        eventLines: [client.lastEventLine],
         summary:
-          `${describeEvent(event)} reports the change at ${hex(zxid)}, but came after an ` +
-          `event for the change at ${hex(client.lastEventZxid)}.`,
+          `${describeEvent(event)}, by transaction ${hex(zxid)}. But it had already got the ` +
+          `event of a later change, ${hex(client.lastEventZxid)}. Events must come in the order ` +
+          "of the changes.",
       });
     }
 
+    if (zxid >= client.lastEventZxid) client.lastEventLine = event.line;
     client.lastEventZxid = Math.max(client.lastEventZxid, zxid);
     const [writer] = this.#causeOf(zxid);
     if (writer !== undefined && event.t < this.#history.operations.invoked[writer]!) {
@@ -550,9 +558,10 @@ class WatchCheck {
         event.path,
         {
           ops: [writer],
+          blamesLine: true,
           summary:
-            `${describeEvent(event)} came before the write that ` +
-            `caused it was sent: ${this.#describe(writer)}.`,
+            `${describeEvent(event)}. But the cause, ` +
+            `${clientsRequest(this.#history.operations, writer)}, had not been sent yet.`,
         },
       );
     }
@@ -560,6 +569,7 @@ class WatchCheck {
 
   /** Reports a reply that is older than a change that an event has already reported. */
   #reportOlderReply(i: number, client: Client, line: number): void {
+    const { operations } = this.#history;
     this.#report(
       "W2 events in order",
       "reply from before an event",
@@ -568,9 +578,11 @@ class WatchCheck {
       undefined,
       {
         ops: [i, ...this.#causeOf(client.lastEventZxid)],
+        eventLines: [client.lastEventLine],
         summary:
-          `${this.#describe(i)} has zxid ${hex(this.#history.operations.zxid[i]!)}, after an ` +
-          `event on this connection had reported the change at ${hex(client.lastEventZxid)}.`,
+          `Client ${operations.proc[i]} got a watch event for transaction ` +
+          `${hex(client.lastEventZxid)}. Then it ${did(operations, i)}. But that answer is from ` +
+          `an older state, the one after ${hex(operations.zxid[i]!)}.`,
       },
     );
   }
@@ -590,19 +602,23 @@ class WatchCheck {
       const expected = watching[0]!.describeNext();
       this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
         ops: [...ops, ...this.#causeOf(due)],
-        summary:
-          `${describeEvent(event)} arrived, but the first change after the ` +
-          `watch was set is ${expected}.`,
+        blamesLine: true,
+        summary: `${describeEvent(event)}. But after the watch was set, ${expected}.`,
       });
     } else if (client.recent.some(same)) {
       this.#report("W3 one event per change", "event told twice", line, zxid, path, {
+        blamesLine: true,
+        eventLines: [client.recent.findLast(same)!.line],
         ops,
-        summary: `${describeEvent(event)} came again, though no new watch had been set.`,
+        summary:
+          `${describeEvent(event)}. But it had got that event before, and had set no new watch ` +
+          "since.",
       });
     } else {
       this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
+        blamesLine: true,
         ops,
-        summary: `${describeEvent(event)} came, though no watch waits for it.`,
+        summary: `${describeEvent(event)}. But it had no watch that waited for such an event.`,
       });
     }
   }
@@ -618,9 +634,7 @@ class WatchCheck {
       watch.path,
       {
         ops: [watch.overdueBy, watch.op, ...this.#causeOf(watch.due)],
-        summary:
-          `${this.#describe(watch.overdueBy)} reflects ${watch.describeNext()}, but the ` +
-          `watch set by ${this.#describe(watch.op)} never fired.`,
+        summary: `${this.#describeOverdue(watch)} But the server never sent the event.`,
       },
     );
   }
@@ -631,15 +645,14 @@ class WatchCheck {
     line: number,
     zxid: number,
     path: string | undefined,
-    { ops, summary }: { readonly ops: readonly number[]; readonly summary: string },
+    facts: Pick<Violation, "ops" | "summary" | "blamesLine" | "eventLines">,
   ): void {
     const where = path === undefined ? {} : { path };
     this.#findings.add({
       property,
       rule: "9 watches",
       anomaly,
-      summary,
-      ops,
+      ...facts,
       line,
       zxid,
       ...where,
@@ -655,8 +668,27 @@ class WatchCheck {
     return zxids[row] === zxid && op[row]! >= 0 ? [op[row]!] : [];
   }
 
-  #describe(i: number): string {
-    return describeOp(this.#history.operations, i);
+  /** Sentences that tell why the event of this watch was due. */
+  #describeOverdue(watch: Watch): string {
+    const { operations } = this.#history;
+    const { op, conn, proc } = operations;
+    const reply = watch.overdueBy;
+    const change = watch.describeNext();
+    const watched = `Client ${proc[reply]} was watching ${watch.path} when ${change}.`;
+
+    if (op[reply] === Op.setWatches) {
+      return (
+        `${watched} The client reconnected and restored its watch, so the server had to ` +
+        "report that change before it confirmed the watch."
+      );
+    }
+
+    const hasReconnected = op[watch.op] === Op.setWatches || conn[watch.op] !== conn[reply];
+    const when = hasReconnected ? "After a reconnection, the" : "Later the";
+    return (
+      `${watched} ${when} client ${did(operations, reply)}, and by then its server had ` +
+      "applied that change."
+    );
   }
 }
 
@@ -679,6 +711,6 @@ function belowOf(path: string): string {
   return path === "/" ? "/" : `${path}/`;
 }
 
-function describeEvent({ proc, type, path }: WatchEvent): string {
-  return `p${proc}: event ${type} ${path}`;
+function describeEvent(event: WatchEvent): string {
+  return `Client ${event.proc} got a watch event which says that ${describeChange(event)}`;
 }

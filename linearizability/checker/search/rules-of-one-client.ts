@@ -4,7 +4,7 @@
  */
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
-import { describeRequest } from "../findings/describe.ts";
+import { request } from "../findings/phrases.ts";
 import type { Violation } from "../findings/violation.ts";
 import { clientOf } from "./constraints.ts";
 
@@ -26,9 +26,8 @@ export function repliesOutOfOrder({ operations }: History): Violation[] {
         rule: "8 session order",
         anomaly: "replies out of order",
         summary:
-          `p${proc[i]} sent ${describeRequest(operations, earlier)} and then ` +
-          `${describeRequest(operations, i)}. The answers were expected in that order, but the ` +
-          "second came first.",
+          `Client ${proc[i]} sent its ${request(operations, earlier)}, and then its ` +
+          `${request(operations, i)}. But the server answered the second request first.`,
         ops: [i, earlier],
         line: completeLine[i]!,
         zxid: -1,
@@ -57,8 +56,8 @@ export function writesAfterClose({ operations }: History): Violation[] {
         rule: "10 sessions",
         anomaly: "write in a closed session",
         summary:
-          `p${proc[i]} closed its session, and then ${describeRequest(operations, i)} ` +
-          "succeeded in that session. SESSIONEXPIRED was expected.",
+          `Client ${proc[i]} closed its session. But its ${request(operations, i)} succeeded in ` +
+          "that session afterwards. SESSIONEXPIRED was expected.",
         ops: [i, close],
         line: completeLine[i]!,
         zxid: -1,

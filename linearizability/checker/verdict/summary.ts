@@ -57,7 +57,7 @@ export interface NamedOperation {
   /** The lines of its request and its completion, counted from 1; 0 if it has no completion. */
   readonly lines: readonly [request: number, completion: number];
 
-  /** `p2: getData /a → "0"`. */
+  /** `client 2: getData /a → "0"`. */
   readonly is: string;
 }
 
