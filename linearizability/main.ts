@@ -19,7 +19,7 @@ import { isScalar, type Scalar } from "./checker/foreign/events.ts";
 import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
 import { traceFilesOf } from "./checker/run/other-evidence.ts";
 import { measureSpeed } from "./checker/speed.ts";
-import { findingLinesOf, headOf, labelledLine } from "./checker/verdict/print.ts";
+import { findingLinesOf, headOf, labelledLine, programResultOf } from "./checker/verdict/print.ts";
 import { describeVerdict } from "./checker/verdict/results.ts";
 import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
@@ -39,7 +39,8 @@ const command = commandLine(
 
   Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
   incomplete, that the run has failed, that too little happened in it, that a part of the history
-  could not be checked, or that the search took too long.`,
+  could not be checked, or that the search took too long. 3: no violation was found, but the program
+  that was the load (npm run faults -- --run) has failed.`,
 )
   .argument(
     "[runs...]",
@@ -83,6 +84,10 @@ const command = commandLine(
     "the first value of each register, in EDN (default: nil)",
     parseInitialValue,
   );
+
+/** The verdict on the servers, unless only the program that was their load has done wrong. */
+type Outcome = Result | "program failed";
+const EXIT_PROGRAM_FAILED = 3;
 
 type Options = OptionsOf<typeof command>;
 
@@ -142,7 +147,7 @@ function parseInitialValue(text: string): readonly [Scalar] {
 }
 
 /** Judges one run, prints the result, and writes its report. */
-async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Promise<Result> {
+async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Promise<Outcome> {
   print(path);
   try {
     const run = openRun(path);
@@ -164,7 +169,10 @@ async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Pro
 
     print(`report: ${page}`);
     print(`verdict: ${describeVerdict(judgement)}`);
-    return judgement.verdict;
+    for (const line of programResultOf(judgement)) print(line);
+
+    const { verdict, experience } = judgement;
+    return verdict !== "violation" && experience?.failure ? "program failed" : verdict;
   } catch (error) {
     return printUnreadable(error);
   }
@@ -268,9 +276,9 @@ function printUnreadable(error: unknown): Result {
 /** Judges the inputs one after the other, and returns the exit code of the worst result. */
 async function judgeAll(
   inputs: readonly string[],
-  judge: (input: string) => Promise<Result>,
+  judge: (input: string) => Promise<Outcome>,
 ): Promise<number> {
-  const results: Result[] = [];
+  const results: Outcome[] = [];
   for (const input of inputs) results.push(await judge(input));
 
   if (inputs.length > 1) {
@@ -283,6 +291,7 @@ async function judgeAll(
   }
 
   if (results.includes("violation")) return EXIT_CODES.violation;
+  if (results.includes("program failed")) return EXIT_PROGRAM_FAILED;
   return results.includes("unknown") ? EXIT_CODES.unknown : EXIT_CODES.valid;
 }
 

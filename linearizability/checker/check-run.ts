@@ -110,7 +110,7 @@ export function checkRecorded(
           only: options.zxids === false ? "search" : undefined,
         });
 
-  const figures = figuresOf(history, manifest);
+  const figures = figuresOf(history, manifest, program);
   const traces =
     folder === null || !withTraces || broken !== null
       ? null
@@ -137,7 +137,7 @@ export function checkRecorded(
 
   return {
     ...checked,
-    experience: program ? experienceOf(history, program, timeline) : null,
+    experience: program ? experienceOf(history, program, timeline, manifest.nemeses) : null,
     verdict: checkersDisagree ? "unknown" : resultOf(binding, doubts),
     violations,
     doubts,

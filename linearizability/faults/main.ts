@@ -173,7 +173,7 @@ function describeFailure({ cause, message, crashes }: RunFailure): string[] {
 function describeResult({ findings, mishaps, program }: RunResult, directory: string): string[] {
   const { historyFile, manifest } = openRun(directory);
   const history = readHistoryFile(historyFile);
-  const figures = figuresOf(history, manifest);
+  const figures = figuresOf(history, manifest, program);
   const doubts = [
     ...mishaps,
     ...doubtsOf(history, manifest, figures).map(({ summary }) => summary),
@@ -181,7 +181,9 @@ function describeResult({ findings, mishaps, program }: RunResult, directory: st
 
   return [
     describeFigures(figures),
-    ...(program?.ending ? [`The program has ended with ${program.ending}.`] : []),
+    ...(program?.ending
+      ? [`The program has ${program.failure ? "FAILED" : "ended"} with ${program.ending}.`]
+      : []),
     ...findings.map((finding) => `FOUND: ${finding}`),
     ...(program?.problem ? [program.problem] : doubts).map(
       (doubt) => `This run is not conclusive: ${doubt}`,

@@ -21,6 +21,7 @@ import { SCENARIOS } from "../availability/scenarios.ts";
 import { adapterLacks } from "../given-ensemble/adapter.ts";
 import { givenOf } from "../given-ensemble/options.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
+import { isForProgram, PROGRAM_NEMESES } from "../nemeses/program.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import { CONNECT_VARIABLE } from "./program.ts";
 import {
@@ -46,6 +47,9 @@ const SINGLE_RUN = ["workload", "nemesis", "seconds", "faultSeconds", "servers",
  * The logs of a running ensemble do not reach back to an empty tree, so they cannot be replayed.
  */
 const NOT_WITH_PROGRAMS = ["workload", "load", "dataDirs"];
+
+/** The default length of a run with a program, which has room for all its default faults. */
+const PROGRAM_SECONDS = 90;
 
 const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name as Tier, about }));
 
@@ -99,10 +103,15 @@ export const command = commandLine(
   .option(
     "--nemesis <a,b>",
     `kinds of faults, one after the other; "${EVERYTHING}": all at once, "${NONE}": no faults`,
-    namesOf([...NEMESES, { name: EVERYTHING }, { name: NONE }]),
+    namesOf([...NEMESES, ...PROGRAM_NEMESES, { name: EVERYTHING }, { name: NONE }]),
     ["kill-leader", "pause-leader", "partition-leader"],
   )
-  .option("--seconds <n>", "length of the load phase", atLeast(1), 60)
+  .option(
+    "--seconds <n>",
+    `length of the load phase; ${PROGRAM_SECONDS} with --run`,
+    atLeast(1),
+    60,
+  )
   .option("--fault-seconds <n>", `how long a fault lasts (default: ${FAULT_SECONDS})`, atLeast(0.1))
   .option("--servers <n>", "number of servers, such as 3 or 5", integer(1), 3)
   .optionsGroup("Your own program instead of the workloads (docs/check-your-program.md):")
@@ -110,7 +119,8 @@ export const command = commandLine(
     new Option(
       "--run <command>",
       `runs this shell command with a connect string in $${CONNECT_VARIABLE}, and records what ` +
-        "it sends and gets. The run ends with the program, or stops it after --seconds",
+        "it sends and gets. The run ends with the program, or stops it after --seconds. " +
+        "The default faults then also lose its answers, and cut off its sessions",
     ).conflicts(NOT_WITH_PROGRAMS),
   )
   .addOption(
@@ -170,11 +180,22 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
   const subject = { seed, load, system: given ?? systemOf(options) };
   if (given === null && SINGLE_RUN.every(isDefault)) return tierPlans(options.tier, subject);
 
-  // Somebody's own ensemble gets faults only if they are asked for.
-  const nemeses = given !== null && isDefault("nemesis") ? [NONE] : options.nemesis;
   const hasProgram = run !== undefined || listen !== undefined;
-  const isEndless = hasProgram && run === undefined && given !== null && isDefault("seconds");
-  const seconds = isEndless ? ENDLESS_SECONDS : options.seconds;
+  let { nemesis: nemeses, seconds } = options;
+
+  // Somebody's own ensemble gets faults only if they are asked for.
+  if (isDefault("nemesis") && given !== null) {
+    nemeses = [NONE];
+  } else if (isDefault("nemesis") && hasProgram) {
+    nemeses = [...PROGRAM_NEMESES.map(({ name }) => name), ...nemeses];
+  }
+  if (isDefault("seconds") && hasProgram) {
+    seconds = run === undefined && given !== null ? ENDLESS_SECONDS : PROGRAM_SECONDS;
+  }
+
+  if (!hasProgram && !nemeses.includes(EVERYTHING) && nemeses.some(isForProgram)) {
+    throw new UsageError(`The nemesis ${nemeses.find(isForProgram)} needs --run or --listen.`);
+  }
   if (run?.trim() === "") throw new UsageError("--run needs the command that starts your program.");
 
   const plan = planRun({
@@ -188,7 +209,7 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
   });
 
   for (const name of nemeses.filter((nemesis) => nemesis !== NONE && nemesis !== EVERYTHING)) {
-    const reason = given && adapterLacks(given.adapter, name);
+    const reason = isForProgram(name) ? null : given && adapterLacks(given.adapter, name);
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
     if (faultsIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
       throw new UsageError(
@@ -241,6 +262,7 @@ function anySeed(): number {
 export function list(): string {
   return (
     `Workloads\n${tableOf(WORKLOADS)}\n\nNemeses\n${tableOf(NEMESES)}\n\n` +
+    `Nemeses for --run and --listen\n${tableOf(PROGRAM_NEMESES)}\n\n` +
     `Scenarios for --compare\n${tableOf(SCENARIOS)}\n`
   );
 }

@@ -14,6 +14,7 @@ import { UsageError } from "../../src/cli/command-line.ts";
 import type { ServerAddress } from "../../src/client/io.ts";
 import { messageOf } from "../../src/common/errors.ts";
 import type { Program } from "../history/format.ts";
+import type { ProgramFaults } from "../recording/program-faults.ts";
 import { ProgramRecorder, TLS_REFUSAL } from "../recording/program-recorder.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
@@ -49,6 +50,12 @@ const TERM_GRACE_MS = 10_000;
 const DRAIN_MS = 1000;
 const POLL_MS = 20;
 
+/** The report of a failure has this many of the program's last lines. */
+const KEPT_LINES = 15;
+
+/** How a program ends if it leaves SIGTERM alone, or ignores it. That is no failure of its own. */
+const ENDINGS_BY_THE_RUN = ["exit code 143", "signal SIGTERM", "signal SIGKILL"];
+
 export interface ProgramLoadOptions {
   readonly plan: ProgramPlan;
   readonly network: Network;
@@ -78,6 +85,7 @@ export class ProgramLoad implements Workload, Disposable {
   /** The program leads a group of processes with this id, so that signals reach all of them. */
   #pid: number | undefined;
   #ending: string | null = null;
+  #failure: Program["failure"];
 
   constructor(options: ProgramLoadOptions) {
     this.#options = options;
@@ -87,7 +95,17 @@ export class ProgramLoad implements Workload, Disposable {
   /** For the summary of the run. */
   get summary(): Program {
     const { command } = this.#options.plan;
-    return { command, ending: this.#ending, problem: this.#problem(), procs: this.#recorder.procs };
+    return {
+      command,
+      ending: this.#ending,
+      problem: this.#problem(),
+      procs: this.#recorder.procs,
+      ...(this.#failure && { failure: this.#failure }),
+    };
+  }
+
+  get faults(): ProgramFaults {
+    return this.#recorder.faults;
   }
 
   #problem(): string | null {
@@ -151,8 +169,10 @@ export class ProgramLoad implements Workload, Disposable {
   }
 
   async #execute(command: string, context: WorkloadContext): Promise<void> {
-    const { directory, say } = this.#options;
-    const child = execa("sh", ["-c", command], {
+    const { directory, recorder, say } = this.#options;
+
+    // Without the trap, SIGTERM would end the shell before it has the program's exit code.
+    const child = execa("sh", ["-c", `trap 'exit $?' TERM; ${command}`], {
       // npm has changed to the project's folder, and tells here where the user has typed.
       cwd: process.env["INIT_CWD"] ?? process.cwd(),
       env: { [CONNECT_VARIABLE]: this.#connectString },
@@ -166,7 +186,11 @@ export class ProgramLoad implements Workload, Disposable {
 
     const log = createWriteStream(join(directory, OUTPUT_FILE));
     child.all.pipe(log, { end: false });
-    createInterface({ input: child.all }).on("line", (line) => say(`program: ${line}`));
+    const output: string[] = [];
+    createInterface({ input: child.all }).on("line", (line) => {
+      say(`program: ${line}`);
+      if (line.trim() !== "" && output.push(line) > KEPT_LINES) output.shift();
+    });
 
     // Unlike the promise of execa, this event does not wait for processes in the background.
     let exit: string | null = null;
@@ -178,6 +202,7 @@ export class ProgramLoad implements Workload, Disposable {
     });
     await waitWhile(() => exit === null && context.running, Number.POSITIVE_INFINITY);
 
+    const endedAtUs = recorder.now();
     const wasStopped = exit === null;
     if (wasStopped) say("the run is over, so the program gets SIGTERM");
     this.#signal("SIGTERM");
@@ -189,6 +214,8 @@ export class ProgramLoad implements Workload, Disposable {
     await finished(log.end());
 
     this.#ending = wasStopped ? `${exit}, when the run stopped it` : exit;
+    const harmless = ["exit code 0", ...(wasStopped ? ENDINGS_BY_THE_RUN : [])];
+    if (!harmless.includes(`${exit}`)) this.#failure = { t: endedAtUs, output };
   }
 
   /** Sends a signal to all processes of the program. Returns whether it has any. */

@@ -27,6 +27,8 @@ import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
+import { isForProgram, PROGRAM_NEMESES } from "../nemeses/program.ts";
+import type { ProgramFaults } from "../recording/program-faults.ts";
 import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
@@ -45,6 +47,9 @@ const MIN_PER_SECOND = 420;
 const SESSION_MS = 3000;
 
 const FLUSH_MS = 100;
+
+/** After a fault for a program, no server has to recover, so the pause is short. */
+const PROGRAM_REST_MS = 2000;
 
 export interface RunOptions {
   readonly plan: RunPlan;
@@ -199,7 +204,8 @@ export async function run(options: RunOptions): Promise<RunResult> {
       sessionMs: SESSION_MS,
       faults: async (context) => {
         await program?.begun(context, plan.seconds * 1000);
-        const faults = injectFaults(options, { cluster, recorder, random, nemeses }, context);
+        const setup = { cluster, recorder, random, nemeses, program: program?.faults };
+        const faults = injectFaults(options, setup, context);
         const floors = await floorsAfter(faults, cluster, options);
         writeJsonFile(RunManifest, manifestFile, { ...planned, floors });
       },
@@ -292,12 +298,13 @@ interface FaultSetup {
   readonly recorder: Recorder;
   readonly random: Random;
   readonly nemeses: readonly Nemesis[];
+  readonly program?: ProgramFaults | undefined;
 }
 
 /** Lets the nemeses inject their faults, and returns when the time of the load phase is over. */
 async function injectFaults(
   { plan, say }: RunOptions,
-  { cluster, recorder, random, nemeses }: FaultSetup,
+  { cluster, recorder, random, nemeses, program }: FaultSetup,
   workloadContext: WorkloadContext,
 ): Promise<void> {
   const untilMs = performance.now() + plan.seconds * 1000;
@@ -312,7 +319,16 @@ async function injectFaults(
       return signal.aborted;
     },
     context: (nemesis) =>
-      new NemesisContext({ cluster, workloadContext, recorder, random, nemesis, signal, say }),
+      new NemesisContext({
+        cluster,
+        workloadContext,
+        recorder,
+        random,
+        program,
+        nemesis,
+        signal,
+        say,
+      }),
     rest: async (ms) => {
       await cluster.time.sleep(ms, signal);
       if (!signal.aborted) {
@@ -333,22 +349,27 @@ async function injectFaults(
       restMs: restMs / 3,
     });
   } else {
-    const order = random.shuffled(nemeses);
+    // A program may end soon, so it meets its own faults first.
+    const forProgram = nemeses.filter((nemesis) => PROGRAM_NEMESES.includes(nemesis));
+    const forServers = nemeses.filter((nemesis) => !forProgram.includes(nemesis));
+    const order = [...forProgram, ...random.shuffled(forServers)];
 
     // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
     const minTurns = Math.min(order.length, faultsIn(plan));
     for (let turn = 0; order.length > 0 && !injector.over; turn++) {
       if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) break;
-      await tryToInject(injector, order[turn % order.length]!, holdMs);
-      await injector.rest(restMs);
+
+      const nemesis = order[turn % order.length]!;
+      await tryToInject(injector, nemesis, holdMs);
+      await injector.rest(forProgram.includes(nemesis) ? PROGRAM_REST_MS : restMs);
     }
   }
 
   await injector.rest(Math.max(0, untilMs - performance.now()));
 }
 
-function askedNemeses({ nemeses }: RunPlan): Nemesis[] {
-  return NEMESES.filter(({ name }) =>
+function askedNemeses({ nemeses, program }: RunPlan): Nemesis[] {
+  return [...(program ? PROGRAM_NEMESES : []), ...NEMESES].filter(({ name }) =>
     nemeses.includes(EVERYTHING) ? !NOT_TOGETHER.includes(name) : nemeses.includes(name),
   );
 }
@@ -358,6 +379,7 @@ function nemesisLacks(
   { name, needs, lacks, settings }: Nemesis,
   { system, servers, program }: RunPlan,
 ): string | null {
+  if (isForProgram(name)) return null;
   if (program && settings?.["reconfigEnabled"] === "true") {
     return "it tells clients the servers' own addresses, so the program could bypass the proxies";
   }

@@ -147,6 +147,9 @@ const Program = S.Struct({
   /** How it has ended, as a part of a sentence: "exit code 0". null if that is not known. */
   ending: S.NullOr(S.String),
 
+  /** Only if it has failed: when it ended, in µs, and the last lines that it has printed. */
+  failure: optional(S.Struct({ t: S.Number, output: Strings })),
+
   /** A sentence about why it could not be recorded; null if it could. */
   problem: S.NullOr(S.String),
 

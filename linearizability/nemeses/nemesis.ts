@@ -8,7 +8,9 @@
 
 import type { Facility, Machine, Testbed } from "../../harness/processes/testbed.ts";
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
+import { required } from "../../src/common/assert.ts";
 import type { Random } from "../../src/testing/random.ts";
+import type { ProgramFaults } from "../recording/program-faults.ts";
 import type { Recorder } from "../recording/recorder.ts";
 import type { WorkloadContext } from "../workloads/workload-context.ts";
 
@@ -56,6 +58,9 @@ export interface NemesisContextOptions {
   readonly recorder: Recorder;
   readonly random: Random;
 
+  /** Only if the load is somebody's program. */
+  readonly program?: ProgramFaults | undefined;
+
   /** The name of the nemesis. */
   readonly nemesis: string;
 
@@ -90,6 +95,10 @@ export class NemesisContext {
     this.workloadContext = options.workloadContext;
     this.random = options.random;
     this.#options = options;
+  }
+
+  get program(): ProgramFaults {
+    return required(this.#options.program, "A fault for a program is injected only with one.");
   }
 
   /** Whether the run has ended, so that the nemesis should inject nothing more. */

@@ -21,7 +21,13 @@ import {
   WatcherEvent,
 } from "../../src/common/protocol/records.ts";
 import { EventType } from "../../src/common/protocol/watch-events.ts";
-import { type Connection, EVENT_TYPES, type Line, type Where } from "../history/format.ts";
+import {
+  type Connection,
+  EVENT_TYPES,
+  type Line,
+  type Operation,
+  type Where,
+} from "../history/format.ts";
 import type { Recorder } from "./recorder.ts";
 import { decodeRequest, failure, type Request } from "./requests.ts";
 
@@ -67,7 +73,16 @@ export interface TapOptions {
   begin(handshake: Handshake): readonly [TappedClient, "connecting" | "resuming" | null];
 
   /** Called when the server has granted the client its session. */
-  granted?(client: TappedClient): void;
+  granted?(client: TappedClient, timeoutMs: number): void;
+
+  /** Whether to record this connection. If not, the callee has refused it. */
+  admits?(handshake: Handshake): boolean;
+
+  /**
+   * Called before an answer is recorded; `result` is null after an error. If the callee ends the
+   * connection, the answer is lost.
+   */
+  answering?(operation: Operation, result: object | null): void;
 }
 
 /** A request without an answer. */
@@ -100,7 +115,9 @@ export class ConnectionTap implements Tap {
   #hasEnded = false;
   #isSessionClosed = false;
 
-  /** After bytes that could not be decoded, the start of the next frame is unknown. */
+  /**
+   * The connection was refused, or had bytes after which the start of the next frame is unknown.
+   */
   #isIgnored = false;
 
   constructor(options: TapOptions) {
@@ -160,7 +177,8 @@ export class ConnectionTap implements Tap {
 
     try {
       frames.push(chunk);
-      while (frames.next()) handle(new JuteReader(frames.bytes, frames.start, frames.end));
+      while (!this.#isIgnored && frames.next())
+        handle(new JuteReader(frames.bytes, frames.start, frames.end));
     } catch (error) {
       if (!(error instanceof JuteError)) throw error;
       this.#isIgnored = true;
@@ -173,6 +191,9 @@ export class ConnectionTap implements Tap {
   // ---- the handshake
 
   #onHandshake(handshake: Handshake): void {
+    this.#isIgnored = this.#options.admits?.(handshake) === false;
+    if (this.#isIgnored) return;
+
     const [client, state] = this.#options.begin(handshake);
     this.#client = client;
     this.#handshake = handshake;
@@ -197,7 +218,7 @@ export class ConnectionTap implements Tap {
     client.liveConnections++;
     client.session = formatSessionId(reply.sessionId);
     client.password = reply.passwd && Buffer.from(reply.passwd);
-    this.#options.granted?.(client);
+    this.#options.granted?.(client, reply.timeOut);
 
     const state = reply.readOnly ? "readOnly" : "connected";
     this.#recordState(state, { timeoutMs: reply.timeOut, lastZxidSeen });
@@ -239,6 +260,12 @@ export class ConnectionTap implements Tap {
     const { type, request, firstId } = pending;
     const answers =
       err === ErrorCode.OK ? request.answers(frame) : request.operations.map(() => failure(err));
+
+    for (const [index, answer] of answers.entries()) {
+      const result = answer.kind === "ok" ? answer.res : null;
+      this.#options.answering?.(request.operations[index]!, result);
+    }
+    if (this.#hasEnded) return;
 
     // Only now, so that a request whose reply cannot be decoded ends with an unknown outcome.
     if (later.length > 0) {

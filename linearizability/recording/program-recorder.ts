@@ -5,6 +5,7 @@
 import type { Tap } from "../../harness/processes/network/link.ts";
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import { ConnectionTap, type Handshake, TappedClient } from "./connection-tap.ts";
+import { type LiveConnection, ProgramFaults } from "./program-faults.ts";
 import type { Recorder } from "./recorder.ts";
 
 /** The first byte of a TLS handshake. No frame of ZooKeeper is long enough to begin with it. */
@@ -16,6 +17,8 @@ export class ProgramRecorder {
 
   /** Whether a connection was refused because it began with TLS. */
   hasRefusedTls = false;
+
+  readonly faults = new ProgramFaults();
 
   readonly #recorder: Recorder;
   readonly #say: (text: string) => void;
@@ -35,6 +38,9 @@ export class ProgramRecorder {
 
   /** The tap for a new connection to this server. `refuse` ends that connection. */
   tap(server: number, refuse: () => void): Tap {
+    const { faults } = this;
+    let live: LiveConnection | undefined;
+
     const tap = new ConnectionTap({
       recorder: this.#recorder,
       server,
@@ -42,7 +48,20 @@ export class ProgramRecorder {
         handshake.sessionId === 0n
           ? [this.#newClient(), null]
           : [this.#resumingClient(handshake), "resuming"],
-      granted: (client) => this.#clients.set(client.session, client),
+      admits: ({ sessionId }) => {
+        const isCutOff = faults.isCutOff(formatSessionId(sessionId));
+        if (isCutOff) refuse();
+        return !isCutOff;
+      },
+      granted: (client, timeoutMs) => {
+        this.#clients.set(client.session, client);
+        live = { session: client.session, timeoutMs, reset: refuse };
+        faults.connections.add(live);
+      },
+      answering: (operation, result) => {
+        faults.answered(live!.session, operation, result);
+        if (result !== null && faults.losesAnswerTo(operation)) refuse();
+      },
     });
 
     let isFirstChunk = true;
@@ -57,7 +76,10 @@ export class ProgramRecorder {
         refuse();
       },
       received: (chunk) => tap.received(chunk),
-      ended: () => tap.ended(),
+      ended: () => {
+        if (live !== undefined) faults.connections.delete(live);
+        tap.ended();
+      },
     };
   }
 

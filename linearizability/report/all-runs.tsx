@@ -20,6 +20,7 @@ const Report = S.Struct({
   sentence: S.String,
   run: S.Struct({ system: S.String, workloads: S.Array(S.String), nemeses: S.Array(S.String) }),
   figures: S.Struct({ operations: S.Number }),
+  program: S.optional(S.NullOr(S.Struct({ failure: S.optional(S.Unknown) }))),
 });
 type Report = typeof Report.Type;
 
@@ -73,15 +74,15 @@ function rowOf(path: string, report: Report | null) {
     return { cells: [name, ended, advice, "", "", "", ""], class: "not-checked" };
   }
 
-  const { verdict, sentence, run, figures } = report;
+  const { verdict, sentence, run, figures, program } = report;
   const cells = [
     <a href={`${encodeURIComponent(name)}/${REPORT_FOLDER}/${PAGE_FILE}`}>{name}</a>,
     ended,
-    sentence,
+    program?.failure ? `The program FAILED. The servers: ${sentence}` : sentence,
     run.system,
     run.workloads.join(", "),
     run.nemeses.join(", "),
     formatCount(figures.operations),
   ];
-  return { cells, class: ROW_CLASSES[verdict] };
+  return { cells, class: ROW_CLASSES[program?.failure ? "violation" : verdict] };
 }

@@ -14,8 +14,9 @@ import {
   MODEL_IN_WORDS,
   titleOf,
 } from "../checker/findings/promises.ts";
+import { describeProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
-import { describeLeftOut, guaranteesOf } from "../checker/verdict/results.ts";
+import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, hex } from "./explain.ts";
@@ -34,7 +35,7 @@ import {
   type Tile,
   Tiles,
 } from "./page-parts.tsx";
-import { ProgramSection } from "./program-section.tsx";
+import { ProgramFailure, ProgramSection } from "./program-section.tsx";
 import type { ChartsOf } from "./replay-page.ts";
 import { drawingOf } from "./run-diagram.ts";
 
@@ -93,7 +94,10 @@ export function pageOf(
 }
 
 function head(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf) {
-  const { verdict, doubts } = judgement;
+  const { verdict, doubts, experience } = judgement;
+  if (verdict !== "violation" && experience?.failure) {
+    return <ProgramFailure experience={experience} servers={describeServers(judgement)} />;
+  }
 
   // If the record is incomplete, that is the result, and violations are listed below it.
   if (verdict === "unknown") {
@@ -122,6 +126,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   const lead = "There is an order of the operations that explains every answer.";
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
+      {experience && <p>{describeProgram(experience)}</p>}
       {leftOut !== null && <p>{leftOut}</p>}
     </Head>
   );

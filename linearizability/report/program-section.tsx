@@ -1,12 +1,41 @@
 /** The section of a report's page that tells a program's author what the program went through. */
 
 import { Section, Table } from "../../harness/pages/document.tsx";
-import { describeExperience, type Experience } from "../checker/run/experience.ts";
+import {
+  describeExperience,
+  describeProgram,
+  type Experience,
+  lastMoments,
+} from "../checker/run/experience.ts";
 import { formatCount, formatTime } from "./numbers.ts";
+import { Head } from "./page-parts.tsx";
 
 /** The page lists at most this many incidents, and at most this much of a request. */
 const MAX_INCIDENTS = 200;
 const MAX_DETAIL_LENGTH = 120;
+
+/** The top of the page if the program has failed. `servers` says how the servers did. */
+export function ProgramFailure({
+  experience,
+  servers,
+}: {
+  experience: Experience;
+  servers: string;
+}) {
+  return (
+    <>
+      <Head verdict="violation" title={describeProgram(experience)} lead={servers} />
+      <Section title="What the program met just before it failed">
+        <pre>
+          {lastMoments(experience).map(([when, what]) => `${when.padStart(14)}  ${what}\n`)}
+        </pre>
+      </Section>
+      <Section title="The program's last output" note="All of it is in program.log.">
+        <pre>{experience.failure?.output.join("\n")}</pre>
+      </Section>
+    </>
+  );
+}
 
 export function ProgramSection({ experience }: { experience: Experience }) {
   const { incidents } = experience;

@@ -1,5 +1,5 @@
 /** Unchanged programs as the load of a fault run, as docs/check-your-program.md describes it. */
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa, execaNode } from "execa";
@@ -22,6 +22,7 @@ import { programOf } from "../../linearizability/checker/run/other-evidence.ts";
 import { assertRobustVerdict } from "../../linearizability/checker/self-test/incomplete-records.ts";
 import { OPS } from "../../linearizability/history/operations.ts";
 import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
+import { blocksOf } from "../guide/blocks.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-programs-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -138,13 +139,42 @@ test("a proxy by itself records in a tree that is not empty, until Ctrl-C", asyn
   expect((await check("alone")).all).toMatch(/verdict: valid.*what other clients may have changed/);
 });
 
-test("the program's exit code is shown, and is no part of the verdict", async () => {
-  const cli = `${quoted(inCheckout("bin/zoetrope"))} cli -server $ZOOKEEPER_CONNECT create /a`;
-  expect((await faults("exit", `--run=${cli}; exit 7`, "--servers=1")).exitCode).toBe(0);
+const CLI = `${quoted(inCheckout("bin/zoetrope"))} cli -server $ZOOKEEPER_CONNECT`;
 
-  const { all, exitCode } = await check("exit");
-  expect(all).toMatch(/ended with +exit code 7/);
-  expect(exitCode).toBe(0);
+test("a program that fails makes the check fail, although the servers did well", async () => {
+  const program = `--run=${CLI} create /a; exit 7`;
+  expect((await faults("exit", program, "--servers=1", "--nemesis=none")).exitCode).toBe(0);
+
+  const { stdout, exitCode } = await check("exit");
+  expect(stdout).toContain("1 operation: 1 ok");
+  expect(stdout).toMatch(/only legal answers.\nThe program FAILED with exit code 7.$/);
+  expect(exitCode).toBe(3);
+});
+
+test("a program that only connects is no evidence", async () => {
+  await faults("empty", `--run=${CLI} whoami`, "--servers=1");
+
+  const { stdout, exitCode } = await check("empty");
+  expect(stdout).toContain("has not read or written any znode");
+  expect(exitCode).toBe(2);
+});
+
+test("the guide's naive lock breaks under the default faults, and the corrected one passes", async () => {
+  const blocks = blocksOf("../check-your-program.md", "js");
+  for (const [at, name] of ["naive", "workers", "correct"].entries()) {
+    writeFileSync(join(folder, `${name}.mjs`), blocks[at]!);
+  }
+  mkdirSync(join(folder, "node_modules"));
+  symlinkSync(inCheckout("."), join(folder, "node_modules/zoetrope"));
+
+  const outcomeOf = async (name: string) => {
+    await faults(name, `--run=node workers.mjs ./${name}.mjs`, "--seconds=45", "--seed=1");
+    return (await check(name)).stdout;
+  };
+  const [naive, correct] = await Promise.all(["naive", "correct"].map(outcomeOf));
+
+  expect(naive).toMatch(/no answer to create \/lock.*which took effect.*The program FAILED/s);
+  expect(correct).toMatch(/expired sessions +[1-9].*only legal answers.\nThe program passed/s);
 });
 
 test("a program that never connects gets the verdict unknown, and advice", async () => {

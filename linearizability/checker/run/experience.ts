@@ -13,6 +13,7 @@ import { isFailedMulti } from "../replay/requests.ts";
 import { txnTimeUs } from "../replay/sessions.ts";
 import { Fate, type Timeline } from "../replay/timeline.ts";
 import { faultPeriodsOf } from "./fault-free-periods.ts";
+import { countsAsWork } from "./figures.ts";
 
 interface Incident {
   readonly kind: "disconnection" | "expired session" | "unanswered write";
@@ -31,12 +32,18 @@ interface Incident {
   readonly fate?: "took effect" | "took no effect" | "may have taken effect";
 }
 
-export interface Experience extends Pick<Program, "command" | "ending"> {
+export interface Experience extends Pick<Program, "command" | "ending" | "failure" | "procs"> {
   readonly sessions: number;
   readonly operations: number;
 
   /** The number of faults that began while the program was at work. */
   readonly faults: number;
+
+  /** The nemeses of the run that did not begin during that time. */
+  readonly missed: readonly string[];
+
+  /** The last fault that began during that time, as a sentence; null if there is none. */
+  readonly lastFault: { readonly t: number; readonly text: string } | null;
 
   /** In the order of time. */
   readonly incidents: readonly Incident[];
@@ -45,16 +52,24 @@ export interface Experience extends Pick<Program, "command" | "ending"> {
 /** An incident this soon after a fault has ended is still put down to it. */
 const AFTERMATH_US = 2_000_000;
 
+/** This many incidents before a program's failure are told. */
+const MAX_LAST_INCIDENTS = 6;
+
 /** @param timeline the order that the replay has found; null if it has not run */
 export function experienceOf(
   history: History,
-  { procs, command, ending }: Program,
+  { procs, command, ending, failure }: Program,
   timeline: Timeline | null,
+  nemeses: readonly string[],
 ): Experience {
   const own = new Set(procs);
-  const ops = range(history.operations.count).filter((i) => own.has(history.operations.proc[i]!));
+  const ops = range(history.operations.count).filter(countsAsWork(history.operations, { procs }));
   const lines = history.connections.filter(({ proc }) => own.has(proc));
-  const lastUs = Math.max(lines.at(-1)?.t ?? 0, history.operations.invoked[ops.at(-1)!] ?? 0);
+  const lastUs = Math.max(
+    failure?.t ?? 0,
+    lines.at(-1)?.t ?? 0,
+    history.operations.invoked[ops.at(-1)!] ?? 0,
+  );
 
   const periods = faultPeriodsOf(history);
   const faultsAt = (t: number): string[] =>
@@ -66,13 +81,22 @@ export function experienceOf(
     ...unknownWrites(history, ops, timeline),
   ];
   const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
+  const met = periods.filter(({ from }) => from <= lastUs);
+  const last = met.at(-1);
+  const reached = new Set(["none", "everything", ...met.map(({ nemesis }) => nemesis)]);
 
   return {
     command,
     ending,
+    procs,
+    ...(failure && { failure }),
+    missed: nemeses.filter((name) => !reached.has(name)),
+    lastFault: last
+      ? { t: last.from, text: `${last.nemesis}: ${last.detail.replace(/^over: /, "")}` }
+      : null,
     sessions: new Set(granted.map(({ session }) => session)).size,
     operations: ops.length,
-    faults: periods.filter(({ from }) => from < lastUs).length,
+    faults: met.length,
     incidents: incidents
       .map((incident) => ({ ...incident, faults: faultsAt(incident.t) }))
       .sort((a, b) => a.t - b.t),
@@ -173,7 +197,7 @@ export function describeExperience(experience: Experience): [label: string, text
 
   const rows: [string, string | null][] = [
     ["command", command],
-    ["ended with", ending && `${ending} (this is no part of the verdict)`],
+    ["ended with", ending],
     ["work", `${counted(operations, "operation")} in ${counted(sessions, "session")}`],
     ["faults", faults > 0 ? String(faults) : "none began while the program was at work"],
     ["disconnections", String(ofKind("disconnection").length)],
@@ -181,4 +205,37 @@ export function describeExperience(experience: Experience): [label: string, text
     ["unanswered writes", fates || "0"],
   ];
   return rows.flatMap(([label, text]) => (text === null ? [] : [[label, text]]));
+}
+
+/** How the program did by its own account, which is its exit code. */
+export function describeProgram({ ending, failure, missed }: Experience): string {
+  if (failure !== undefined) return `The program FAILED with ${ending}.`;
+  if (ending === null) return "The program was started elsewhere, so its result is not known.";
+
+  const result = ending.startsWith("exit code 0")
+    ? "The program passed, with exit code 0."
+    : "The program ran until it was stopped. It reported no failure, but it may have been stuck.";
+  return missed.length === 0 ? result : `${result} It did not meet: ${missed.join(", ")}.`;
+}
+
+/** What a program that has failed met last, oldest first: how long before its end, and what. */
+export function lastMoments({ failure, incidents, lastFault }: Experience): [string, string][] {
+  if (failure === undefined) return [];
+
+  // Disconnections are left out. They are many, and the program's own end causes some too.
+  const moments = incidents
+    .filter(({ t, kind }) => t <= failure.t && kind !== "disconnection")
+    .slice(-MAX_LAST_INCIDENTS)
+    .map((incident) => ({ t: incident.t, text: describeIncident(incident) }));
+  if (lastFault !== null) moments.push({ t: lastFault.t, text: `Fault ${lastFault.text}.` });
+  if (moments.length === 0) return [["", "Nothing: it failed before the first fault."]];
+
+  return moments
+    .sort((a, b) => a.t - b.t)
+    .map(({ t, text }) => [`${((failure.t - t) / 1e6).toFixed(1)} s before`, text]);
+}
+
+function describeIncident({ kind, session, detail, fate }: Incident): string {
+  if (kind === "expired session") return `Session ${session} expired, and ${detail}.`;
+  return `Session ${session} got no answer to ${detail}, which ${fate}.`;
 }

@@ -4,9 +4,9 @@
  * nothing and does not count as passed. The required minimums are the `floors` of the run's
  * manifest.
  */
-import type { RunManifest } from "../../history/format.ts";
+import type { Program, RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
-import { Outcome } from "../../history/operations.ts";
+import { isOutOfBand, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { counted } from "../findings/describe.ts";
 import type { Doubt } from "../findings/violation.ts";
 import { faultPeriodsOf, timesWithoutWrites } from "./fault-free-periods.ts";
@@ -63,11 +63,27 @@ const DEFAULT_RECOVERY_WITHIN_MS = 10_000;
 const AIMS_AT_LEADERS =
   /(kill|pause|isolate|cut|partition)[\w-]*leader|leader[\w-]*(kill|pause|isolat|partition)/;
 
-export function figuresOf(history: History, { floors }: RunManifest): Figures {
+/**
+ * Tells which operations count as evidence. With a program, those are its requests about znodes,
+ * and not the run's own, which would make any run look busy.
+ */
+export function countsAsWork(
+  { op, proc }: Operations,
+  program: Pick<Program, "procs"> | null | undefined,
+): (i: number) => boolean {
+  if (!program) return () => true;
+
+  const procs = new Set(program.procs);
+  return (i) => procs.has(proc[i]!) && op[i] !== Op.closeSession && !isOutOfBand(op[i]!);
+}
+
+export function figuresOf(history: History, { floors }: RunManifest, program?: Program): Figures {
   const { operations, servers, phases, faults } = history;
   const bands = faultPeriodsOf(history);
   const [loadFrom, loadTo] = loadPhase(history);
 
+  const counts = countsAsWork(operations, program);
+  let total = 0;
   let ok = 0;
   let failed = 0;
   let offered = 0;
@@ -78,6 +94,9 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
   const answers = new Float64Array(Math.floor(history.endedAt / BUCKET_US) + 1);
 
   for (let i = 0; i < operations.count; i++) {
+    if (!counts(i)) continue;
+    total++;
+
     const outcome = operations.outcome[i]!;
     const at = operations.invoked[i]!;
     if (outcome === Outcome.ok) {
@@ -101,10 +120,10 @@ export function figuresOf(history: History, { floors }: RunManifest): Figures {
 
   const seconds = Math.max(loadTo - loadFrom, 1) / 1e6;
   return {
-    operations: operations.count,
+    operations: total,
     ok,
     failed,
-    unknown: operations.count - ok - failed,
+    unknown: total - ok - failed,
     leaderChanges: Math.max(0, servers.filter(({ state }) => state === "leading").length - 1),
     faults: faults.filter(({ action }) => action === "inject" || action === "point").length,
     seconds: history.endedAt / 1e6,
@@ -141,6 +160,16 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
 
   const completed = figures.ok + figures.failed;
   const minCompleted = floors.completed ?? DEFAULT_MIN_COMPLETED;
+  if (manifest.hasProgram && completed === 0) {
+    addDoubt("The program has not read or written any znode.");
+    return doubts;
+  }
+  if (manifest.hasProgram && figures.faults === 0 && !manifest.nemeses.includes("none")) {
+    addDoubt(
+      "The program ended before the first fault. Let it work longer, or use --nemesis none.",
+    );
+  }
+
   if (completed < minCompleted) {
     addDoubt(
       `Only ${completed} operations were answered; a verdict needs at least ${minCompleted}.`,

@@ -14,10 +14,10 @@ import {
   titleOf,
 } from "../findings/promises.ts";
 import { isRecordBroken, type Violation } from "../findings/violation.ts";
-import { describeExperience } from "../run/experience.ts";
+import { describeExperience, describeProgram, lastMoments } from "../run/experience.ts";
 import { describeFigures } from "../run/figures.ts";
 import { describeFolds, foldViolations, type ViolationGroup } from "./folding.ts";
-import { guaranteesOf } from "./results.ts";
+import { describeServers, guaranteesOf } from "./results.ts";
 
 const MAX_SHOWN_GROUPS = 10;
 
@@ -76,6 +76,22 @@ function program({ experience }: Judgement): string[] {
 
   const rows = describeExperience(experience).map((row) => formatRow(row, [20], { indent: 2 }));
   return ["What the program went through:", ...rows];
+}
+
+/** The last lines for a run with a program: how the servers did, and how the program did. */
+export function programResultOf(judgement: Judgement): string[] {
+  const { experience } = judgement;
+  if (experience === null) return [];
+
+  const moments = lastMoments(experience).map((row) => formatRow(row, [14], { indent: 2 }));
+  const output = experience.failure?.output.map((line) => `  ${line}`) ?? [];
+  return [
+    ...(output.length > 0 ? ["", "The program's last output:", ...output] : []),
+    ...(moments.length > 0 ? ["", "What the program met just before it failed:", ...moments] : []),
+    "",
+    describeServers(judgement),
+    describeProgram(experience),
+  ];
 }
 
 function guarantees(judgement: Judgement): string[] {

@@ -19,6 +19,7 @@ import {
   type Unit,
 } from "../findings/promises.ts";
 import type { Property } from "../findings/violation.ts";
+import { countsAsWork } from "../run/figures.ts";
 import { clientOf } from "../search/constraints.ts";
 import { createsEphemeral } from "../search/entries.ts";
 
@@ -164,21 +165,22 @@ export function describeLeftOut(judgement: Judgement): string | null {
   return parts.length === 0 ? null : `Not checked: ${parts.join("; ")}.`;
 }
 
-function countsOf({ history, replay, manifest }: Judgement): Record<Unit, number> {
+function countsOf({ history, replay, manifest, experience }: Judgement): Record<Unit, number> {
   const { operations, events, digests } = history;
+  const counts = countsAsWork(operations, experience);
   const answered = operations.op
     .subarray(0, operations.count)
-    .filter((_, i) => operations.isAnswered(i));
+    .filter((_, i) => counts(i) && operations.isAnswered(i));
   const sessions = operations.session
     .subarray(0, operations.count)
-    .filter((_, i) => operations.outcome[i] === Outcome.ok);
+    .filter((_, i) => counts(i) && operations.outcome[i] === Outcome.ok);
 
   return {
     operations: answered.length,
     writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
     reads: answered.filter(isRead).length,
     multis: answered.filter((op) => op === Op.multi || op === Op.keeperMulti).length,
-    syncs: syncsOf(history, { hasZxids: replay !== null }),
+    syncs: syncsOf(history, counts, { hasZxids: replay !== null }),
     "watch events": events.length,
     "ephemeral nodes": range(operations.count).filter(
       (i) => operations.outcome[i] === Outcome.ok && createsEphemeral(operations, i),
@@ -191,13 +193,17 @@ function countsOf({ history, replay, manifest }: Judgement): Record<Unit, number
 }
 
 /** The syncs that prove something. Without its zxid, a sync does so only by a read after it. */
-function syncsOf({ operations }: History, { hasZxids }: { readonly hasZxids: boolean }): number {
+function syncsOf(
+  { operations }: History,
+  counts: (i: number) => boolean,
+  { hasZxids }: { readonly hasZxids: boolean },
+): number {
   const unread = new Set<number>();
   let syncs = 0;
   let followed = 0;
 
   for (let i = 0; i < operations.count; i++) {
-    if (!operations.isAnswered(i)) continue;
+    if (!counts(i) || !operations.isAnswered(i)) continue;
 
     if (operations.op[i] === Op.sync) {
       syncs++;
@@ -207,4 +213,11 @@ function syncsOf({ operations }: History, { hasZxids }: { readonly hasZxids: boo
     }
   }
   return hasZxids ? syncs : followed;
+}
+
+/** The verdict in a few words, to stand beside the result of a program. */
+export function describeServers({ verdict, violations, doubts }: Judgement): string {
+  if (verdict === "valid") return "The servers gave only legal answers.";
+  if (verdict === "violation") return `The servers BROKE a guarantee: ${titleOf(violations[0]!)}.`;
+  return `The servers were not judged. ${doubts[0]!.summary}`;
 }
