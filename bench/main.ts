@@ -46,6 +46,9 @@ await runTool(command, (given) => {
   }
 });
 
+// After an error, servers that were started would keep this process alive. They end with it.
+process.stdout.write("", () => process.stderr.write("", () => process.exit()));
+
 /** An uncaught error would exit with 1, which means that something has become slower. */
 function asNoResult(error: Error): never {
   throw error instanceof UsageError

@@ -6,6 +6,7 @@
 import { writeFileSync } from "node:fs";
 import { UsageError } from "../src/cli/command-line.ts";
 import { writeJsonFile } from "../src/cli/json-files.ts";
+import { HAS_USAGE, NO_USAGE } from "./load/process-usage.ts";
 import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, resultFile } from "./paths.ts";
 import { hottestFunctions } from "./profile.ts";
@@ -21,8 +22,10 @@ const OURS = "zoetrope";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
+  if (!HAS_USAGE) say(`${NO_USAGE} So are the scenarios that are no steady loads.`);
+
   const scenarios = selectScenarios(options.set, options.only).filter(
-    ({ kind }) => kind === "load" || !options.tls,
+    ({ kind }) => kind === "load" || (HAS_USAGE && !options.tls),
   );
   if (scenarios.length === 0) {
     throw new UsageError(`No scenario of this set has ${options.only.join(" or ")} in its name.`);

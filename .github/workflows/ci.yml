@@ -67,6 +67,20 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run --only ${{ matrix.part }} ${{ matrix.options }}
 
+  # The README's commands on a real Mac. The job `laptop` above only emulates one.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 24
+      - run: npm ci
+      - run: npm run check -- --share 1/1 laptop
+
   bench:
     if: github.event_name == 'pull_request'
     runs-on: ubuntu-latest

@@ -7,16 +7,18 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { HAS_USAGE, NO_USAGE } from "../load/process-usage.ts";
 import type { CompareOptions, RecordOptions } from "../options.ts";
 import { BASELINE, CHECKOUT, resultFile } from "../paths.ts";
 import { Baseline, Comparison, thisMachine } from "../results.ts";
 import { zoetrope } from "../systems/system.ts";
+import { measureAlone } from "./alone.ts";
 import { unexplained, withCommit } from "./baseline.ts";
 import { compare } from "./compare.ts";
 import { HEADLINE_LOADS } from "./loads.ts";
 import { describeLoad, isBusy, measureFreeShare } from "./machine.ts";
 import { exitCodeOf, resultText } from "./report.ts";
-import { buildRevision } from "./revision.ts";
+import { buildRevision, commitOf } from "./revision.ts";
 
 /**
  * Compares the working tree with another revision, prints the result and writes it as JSON and
@@ -37,13 +39,24 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
     );
   }
 
-  const revision = against ?? baseline.recorded.at(-1)?.revision ?? baseline.reference;
-  const other = buildRevision(revision, announce);
-
   // The launcher starts a bundle. If one side runs without its launcher, the other must do so too.
   const isDirect = serverBuild !== null || slowdown !== null;
   const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
   const now = zoetrope(CHECKOUT, { probe: false, build: serverBuild ?? build(CHECKOUT), slowdown });
+  if (!HAS_USAGE) announce(NO_USAGE);
+
+  const revision = against ?? baseline.recorded.at(-1)?.revision ?? baseline.reference;
+  if (against === null && commitOf(revision) === null) {
+    say(`${await measureAlone(now, options, out)}\n\nWritten: ${out}\n`);
+    say(
+      "There is nothing to compare with, because this copy lacks the recorded commit " +
+        `${revision.slice(0, 8)}. To get a verdict, use a full clone (git fetch --unshallow), ` +
+        "or name a commit that you have: --against HEAD.",
+    );
+    return 0;
+  }
+
+  const other = buildRevision(revision, announce);
   const before = zoetrope(other.directory, { probe: false, build: build(other.directory) });
 
   const { changes } = await compare({ now, before }, options);

@@ -4,6 +4,7 @@
  */
 import { mean, sum } from "d3-array";
 import type { Turn } from "../load/jobs/job.ts";
+import { HAS_USAGE } from "../load/process-usage.ts";
 import type { Unit } from "../results.ts";
 import { FIXED_RATE, LOADS, type LoadName } from "./loads.ts";
 
@@ -139,5 +140,6 @@ export const FIGURES: readonly Figure[] = [
 
 /** The figures that these loads give. */
 export function figuresOf(loads: readonly LoadName[]): Figure[] {
-  return FIGURES.filter(({ load }) => load === null || loads.includes(load));
+  const measurable = FIGURES.filter(({ group }) => HAS_USAGE || group !== "Costs");
+  return measurable.filter(({ load }) => load === null || loads.includes(load));
 }

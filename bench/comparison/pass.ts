@@ -47,17 +47,25 @@ const SETTINGS = [
 export async function measurePass(
   sides: Sides,
   number: number,
-  { loads, dataDir }: PassOptions,
+  options: PassOptions,
 ): Promise<Pass> {
   const freeShare = await measureFreeShare();
 
   const inOrder = <T>(both: readonly T[]) => (number % 2 === 0 ? both : both.toReversed());
-  const systems = inOrder([sides.now, sides.before]);
+  const [now, before] = inOrder(await observe(inOrder([sides.now, sides.before]), options));
+  return { now: now!, before: before!, freeShare };
+}
+
+/** Starts an ensemble of each of one or two systems, and measures them in turns. */
+export async function observe(
+  systems: readonly System[],
+  { loads, dataDir }: PassOptions,
+): Promise<Observed[]> {
   const started = await Promise.all(systems.map((system) => start(system, dataDir)));
 
   // If anything fails before this point, the servers are killed when this process exits.
-  await using _first = started[0]!.ensemble;
-  await using _second = started[1]!.ensemble;
+  await using _first = started[0]?.ensemble;
+  await using _second = started[1]?.ensemble;
 
   const targets = await Promise.all(started.map(({ ensemble }) => prepare(ensemble, loads)));
   const outcome = await runLoad({
@@ -67,12 +75,10 @@ export async function measurePass(
     bystanders: BYSTANDERS,
   });
 
-  const observed = started.map(({ usage }, side): Observed => {
+  return started.map(({ usage }, side): Observed => {
     const counted = loads.map((name, at) => [name, outcome[at]![side]]);
     return { start: usage, turns: Object.fromEntries(counted) };
   });
-  const [now, before] = inOrder(observed);
-  return { now: now!, before: before!, freeShare };
 }
 
 /** Starts an ensemble, and reads what its average server has needed for that. */

@@ -71,7 +71,7 @@ export function hasWholeHistory(): boolean {
 }
 
 /** Full hash of a revision; null if it does not exist here. */
-function commitOf(revision: string): string | null {
+export function commitOf(revision: string): string | null {
   return git("rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`);
 }
 

@@ -1,5 +1,10 @@
 /** Reads the CPU time and memory of the measured processes from Linux's /proc. */
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+
+/** Without /proc, all functions here return 0, and their figures must not be shown. */
+export const HAS_USAGE = existsSync("/proc/self/stat");
+
+export const NO_USAGE = "The servers' CPU time and memory are left out, because that needs Linux.";
 
 /** USER_HZ, which is 100 on every Linux that Node runs on. */
 const TICKS_PER_SECOND = 100;
@@ -59,6 +64,8 @@ function threadNanoseconds(pid: number, thread: number | string): number {
 
 /** Like `cpuSeconds`, but in steps of 10 ms. It is cheap even if there are many threads. */
 export function cpuSecondsInTicks(pid: number): number {
+  if (!HAS_USAGE) return 0;
+
   // The name in brackets can contain any character, including spaces.
   const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
@@ -76,6 +83,8 @@ export function peakResidentBytes(pid: number): number {
 }
 
 function statusBytes(pid: number, field: string): number {
+  if (!HAS_USAGE) return 0;
+
   const status = readFileSync(`/proc/${pid}/status`, "latin1");
   const line = new RegExp(`^${field}:\\s+(\\d+) kB$`, "m").exec(status);
   return Number(line?.[1] ?? 0) * KIB;

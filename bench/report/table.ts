@@ -28,12 +28,12 @@ export const COLUMNS: readonly Column[] = [
   { head: "p99.9", value: (run) => run.latency.p999, show: duration },
   {
     head: "CPU/op",
-    value: (run) => run.cpuMicrosPerOperation,
+    value: (run) => run.cpuMicrosPerOperation || null,
     show: (micros) => `${micros.toFixed(1)} µs`,
   },
   {
     head: "RSS",
-    value: (run) => Math.max(...run.serverMemory) / MIB,
+    value: (run) => Math.max(...run.serverMemory) / MIB || null,
     show: (mib) => `${mib.toFixed(0)} MB`,
   },
   {

@@ -19,9 +19,10 @@ const LAST_PORT = 32_000;
 /**
  * A directory with one file per reserved port, which holds the pid of its owner. A port may be
  * unused for seconds, before its server listens or between restarts. Without the file, another test
- * could take it, and clients would reach the wrong ensemble.
+ * could take it, and clients would reach the wrong ensemble. Each user has a directory, because
+ * nobody else may write to it.
  */
-const CLAIMS = join(tmpdir(), "zoetrope-ports");
+const CLAIMS = join(tmpdir(), `zoetrope-ports-${process.getuid?.()}`);
 
 /** The ports that this process has reserved. */
 const reserved = new Set<number>();

@@ -27,7 +27,7 @@ import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
-import { isForProgram, PROGRAM_NEMESES } from "../nemeses/program.ts";
+import { isForProgram, PROGRAM_NEMESES, PROGRAM_ORDER } from "../nemeses/program.ts";
 import type { ProgramFaults } from "../recording/program-faults.ts";
 import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
@@ -350,7 +350,7 @@ async function injectFaults(
     });
   } else {
     // A program may end soon, so it meets its own faults first.
-    const forProgram = nemeses.filter((nemesis) => PROGRAM_NEMESES.includes(nemesis));
+    const forProgram = PROGRAM_ORDER.filter((nemesis) => nemeses.includes(nemesis));
     const forServers = nemeses.filter((nemesis) => !forProgram.includes(nemesis));
     const order = [...forProgram, ...random.shuffled(forServers)];
 

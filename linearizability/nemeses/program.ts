@@ -79,11 +79,13 @@ function hold(
   });
 }
 
+export const PROGRAM_NEMESES: readonly Nemesis[] = [loseAnswers, expireSession, disconnectSession];
+
 /**
- * In the order in which a run injects them. Lost answers come last, because an expiry would clear
- * away the orphaned lock that they leave, before the program can notice that it is stuck.
+ * The order in which a run injects them. Answers are lost again at the end, because the expiry may
+ * have cleared away an orphaned lock before the program could notice that it was stuck.
  */
-export const PROGRAM_NEMESES: readonly Nemesis[] = [expireSession, disconnectSession, loseAnswers];
+export const PROGRAM_ORDER: readonly Nemesis[] = [...PROGRAM_NEMESES, loseAnswers];
 
 export function isForProgram(nemesis: string): boolean {
   return PROGRAM_NEMESES.some(({ name }) => name === nemesis);

@@ -3,6 +3,7 @@
  * docs/testing.md says what each one tries.
  */
 import { formatShare, type Share, shareOf } from "../../harness/share.ts";
+import { USES } from "../../test/laptop/uses.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -223,6 +224,14 @@ const SYSTEMS: readonly Check[] = [
     seconds: 130,
     program: "test/tiers",
     args: ({ isNightly }) => (isNightly ? ["smoke", "power-loss", "standard"] : ["smoke"]),
+    runsAlone: true,
+  },
+  {
+    name: "laptop",
+    shows: "the README's commands work in a download, on a Mac or an emulated one",
+    seconds: 100,
+    program: "test/laptop",
+    args: ({ share }) => shareOf(Object.keys(USES), share),
     runsAlone: true,
   },
   {

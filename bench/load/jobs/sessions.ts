@@ -79,9 +79,10 @@ function keepAlive(sessions: readonly TcpClient[]): void {
 
 /**
  * Spreads the sessions over several loopback addresses, because Linux finds a free port slowly if
- * an address already has thousands in use.
+ * an address already has thousands in use. Other systems have only one such address.
  */
 function localAddressOf(index: number): string {
+  if (process.platform !== "linux") return "127.0.0.1";
   return `127.0.${1 + (process.pid % 200)}.${1 + Math.floor(index / SESSIONS_PER_ADDRESS)}`;
 }
 

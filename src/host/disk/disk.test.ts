@@ -1,6 +1,8 @@
 import { randomBytes } from "node:crypto";
 import {
+  closeSync,
   mkdtempSync,
+  openSync,
   readdirSync,
   readFileSync,
   rmSync,
@@ -222,7 +224,11 @@ test("many files are written and read without running out of descriptors", async
   expect(answers.map((answer) => answer.type === "DISK_DONE" && answer.bytes?.toString())).toEqual(
     names.map((name) => `${name}!`),
   );
-  expect(readdirSync("/proc/self/fd").length).toBeLessThan(100);
+
+  // A file gets the lowest free number, so the last of several is above nearly all open ones.
+  const descriptors = Array.from({ length: 20 }, () => openSync(process.execPath, "r"));
+  for (const fd of descriptors) closeSync(fd);
+  expect(descriptors.at(-1)).toBeLessThan(120);
 });
 
 test("a handler of a result may start the next operation on the same file", async () => {

@@ -1,0 +1,44 @@
+/** `npm run bench` in a checkout that lacks the commit to compare with: it only measures. */
+import { writeFileSync } from "node:fs";
+import { formatTable } from "../../src/cli/table.ts";
+import { median } from "../measurement.ts";
+import { inUnit } from "../report/table.ts";
+import { thisMachine } from "../results.ts";
+import type { System } from "../systems/system.ts";
+import { figuresOf, GROUPS, type Observed } from "./figures.ts";
+import { observe, type PassOptions } from "./pass.ts";
+
+const PASSES = 3;
+
+/** Writes the figures as JSON to `out`, and returns them as text for a terminal. */
+export async function measureAlone(
+  system: System,
+  options: PassOptions,
+  out: string,
+): Promise<string> {
+  const passes: Observed[] = [];
+  while (passes.length < PASSES) {
+    process.stderr.write(`pass ${passes.length + 1} of ${PASSES}\n`);
+    passes.push(...(await observe([system], options)));
+  }
+
+  const figures = figuresOf(options.loads).map(({ name, group, unit, read }) => ({
+    name,
+    group,
+    unit,
+    values: passes.map(read),
+  }));
+  const result = { machine: thisMachine(), system: system.title, figures };
+  writeFileSync(out, `${JSON.stringify(result, null, 1)}\n`);
+
+  const rows = figures.map(({ name, unit, values }) => [
+    name,
+    ...[median(values), Math.min(...values), Math.max(...values)].map((it) => inUnit(it, unit)),
+  ]);
+  const groups = [...new Set(figures.map(({ group }) => group))];
+  return [
+    ...formatTable([["", "median", "lowest", "highest"], ...rows], { right: [1, 2, 3] }),
+    "",
+    ...groups.map((group) => `${group}: ${GROUPS[group]}`),
+  ].join("\n");
+}

@@ -1,0 +1,111 @@
+/**
+ * `npm run check -- laptop`: the commands of the README, as a developer with a Mac would run them:
+ * in a download without .git, and as an ordinary user. On Linux, the Mac is emulated
+ * (as-on-a-mac.ts).
+ */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { tmpdir } from "node:os";
+import { delimiter, join } from "node:path";
+import { execa } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
+import { consecutiveFreePorts } from "../../harness/processes/ports.ts";
+import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { USES, type Use } from "./uses.ts";
+
+const NAMES = Object.keys(USES);
+
+/** The commands find only these programs, which macOS has too. */
+const PROGRAMS =
+  `node npm npx sh bash env cat cp dirname basename git grep kill ln ls mkdir mkfifo ps
+  readlink rm sed sleep tar tr true uname which`.split(/\s+/);
+
+const NOT_DOWNLOADED = [".git", "build", "coverage", "data", "runs"];
+const NOBODY = 65_534;
+const TIMEOUT_MS = 20 * 60_000;
+
+const command = commandLine(
+  "npm run check -- laptop",
+  `Runs the commands of the README in a copy without .git, as an ordinary user. On Linux it emulates
+  a Mac: no /proc, only 127.0.0.1, slow syncs, and a temporary folder behind a symbolic link.`,
+).argument("[uses...]", `${NAMES.join(", ")} (default: all)`);
+
+/** Fills a home directory, and returns the options with which commands run there. */
+async function prepare(home: string) {
+  const cwd = join(home, "zoetrope");
+  for (const folder of ["zoetrope", "bin", "private"]) mkdirSync(join(home, folder));
+  symlinkSync("private", join(home, "tmp"));
+
+  const files = readdirSync(inCheckout(".")).filter((name) => !NOT_DOWNLOADED.includes(name));
+  await execa("cp", ["-RP", ...files.map((name) => inCheckout(name)), cwd]);
+
+  const folders = process.env["PATH"]!.split(delimiter);
+  for (const name of PROGRAMS) {
+    const program = folders.map((folder) => join(folder, name)).find(existsSync);
+    if (program !== undefined) symlinkSync(program, join(home, "bin", name));
+  }
+
+  const emulation = join(home, "as-on-a-mac.mjs");
+  cpSync(inCheckout("build/test/laptop/as-on-a-mac.js"), emulation);
+  const env = {
+    HOME: home,
+    PATH: join(home, "bin"),
+    TMPDIR: join(home, "tmp/"),
+    PORT: String(await consecutiveFreePorts(3)),
+    npm_config_update_notifier: "false",
+    ...(process.platform === "linux" && { NODE_OPTIONS: `--import=${emulation}` }),
+  };
+
+  // A Node.js in root's own home directory cannot be run by anybody else.
+  const user = { uid: NOBODY, gid: NOBODY };
+  const canSwitch =
+    process.getuid?.() === 0 &&
+    !(await execa(process.execPath, ["--version"], { ...user, cwd: "/", reject: false })).failed;
+  if (canSwitch) await execa("chown", ["-R", `${NOBODY}:${NOBODY}`, home]);
+  return { cwd, env, extendEnv: false, ...(canSwitch && user) };
+}
+
+async function works({ line, prints }: Use, options: Awaited<ReturnType<typeof prepare>>) {
+  console.log(`$ ${line}`);
+
+  // A group of its own lets this end the servers that the line leaves running.
+  const shell = execa("sh", ["-c", line], {
+    ...options,
+    detached: true,
+    all: true,
+    reject: false,
+    timeout: TIMEOUT_MS,
+  });
+  const endGroup = () => execa("kill", ["--", `-${shell.pid}`], { reject: false });
+  shell.once("exit", endGroup);
+  const { all, failed, durationMs } = await shell;
+
+  const isOk = !failed && all.includes(prints);
+  if (!isOk) console.log(`${all}\nFAIL: expected the exit code 0, and the words "${prints}"`);
+  console.log(`  ${isOk ? "ok" : "failed"} after ${Math.round(durationMs / 1000)} s`);
+  return isOk;
+}
+
+await runTool(command, async (chosen) => {
+  const unknown = chosen.find((name) => !NAMES.includes(name));
+  if (unknown !== undefined) throw new UsageError(`There is no use ${unknown}.`);
+
+  const home = mkdtempSync(join(tmpdir(), "zoetrope-laptop-"));
+  try {
+    const options = await prepare(home);
+    let exitCode = 0;
+    for (const name of chosen.length > 0 ? chosen : NAMES) {
+      if (!(await works(USES[name]!, options))) exitCode = 1;
+    }
+    return exitCode;
+  } finally {
+    rmSync(home, { recursive: true, force: true, maxRetries: 5 });
+  }
+});
