@@ -115,11 +115,17 @@ async function main(paths: readonly string[], options: Options): Promise<number>
     paths.length === 0
       ? newestRuns(under)
       : paths.flatMap((path) => (runsUnder(path).length > 0 ? runsUnder(path) : path));
-  const exitCode = await judgeAll(runs, (path) => judgeRun(path, options));
+
+  // The result of a single run's program comes last of all, where its author looks first.
+  const lastLines: string[] = [];
+  const printLast = runs.length === 1 ? (line: string) => void lastLines.push(line) : print;
+  const exitCode = await judgeAll(runs, (path) => judgeRun(path, options, printLast));
 
   const isUnder = (run: string): boolean => resolve(dirname(run)) === resolve(under);
   const folders = [...(runs.some(isUnder) ? [under] : []), ...paths];
   for (const folder of new Set(folders.map((path) => join(path, ".")))) await listRuns(folder);
+
+  for (const line of lastLines) print(line);
   return exitCode;
 }
 
@@ -147,7 +153,11 @@ function parseInitialValue(text: string): readonly [Scalar] {
 }
 
 /** Judges one run, prints the result, and writes its report. */
-async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Promise<Outcome> {
+async function judgeRun(
+  path: string,
+  { blackBox, traces, zxids }: Options,
+  printLast: (line: string) => void,
+): Promise<Outcome> {
   print(path);
   try {
     const run = openRun(path);
@@ -169,7 +179,7 @@ async function judgeRun(path: string, { blackBox, traces, zxids }: Options): Pro
 
     print(`report: ${page}`);
     print(`verdict: ${describeVerdict(judgement)}`);
-    for (const line of programResultOf(judgement)) print(line);
+    for (const line of programResultOf(judgement)) printLast(line);
 
     const { verdict, experience } = judgement;
     return verdict !== "violation" && experience?.failure ? "program failed" : verdict;

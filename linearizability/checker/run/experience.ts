@@ -42,8 +42,8 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
   /** The nemeses of the run that did not begin during that time. */
   readonly missed: readonly string[];
 
-  /** The last fault that began during that time, as a sentence; null if there is none. */
-  readonly lastFault: { readonly t: number; readonly text: string } | null;
+  /** The faults that began during that time, each as a sentence. */
+  readonly met: readonly { readonly t: number; readonly text: string }[];
 
   /** In the order of time. */
   readonly incidents: readonly Incident[];
@@ -52,8 +52,9 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
 /** An incident this soon after a fault has ended is still put down to it. */
 const AFTERMATH_US = 2_000_000;
 
-/** This many incidents before a program's failure are told. */
+/** This many incidents and faults before a program's failure are told. */
 const MAX_LAST_INCIDENTS = 6;
+const MAX_LAST_FAULTS = 3;
 
 /** @param timeline the order that the replay has found; null if it has not run */
 export function experienceOf(
@@ -82,7 +83,6 @@ export function experienceOf(
   ];
   const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
   const met = periods.filter(({ from }) => from <= lastUs);
-  const last = met.at(-1);
   const reached = new Set(["none", "everything", ...met.map(({ nemesis }) => nemesis)]);
 
   return {
@@ -91,9 +91,10 @@ export function experienceOf(
     procs,
     ...(failure && { failure }),
     missed: nemeses.filter((name) => !reached.has(name)),
-    lastFault: last
-      ? { t: last.from, text: `${last.nemesis}: ${last.detail.replace(/^over: /, "")}` }
-      : null,
+    met: met.map(({ from, nemesis, detail }) => ({
+      t: from,
+      text: `Fault ${nemesis}: ${detail.replace(/^over: /, "")}.`,
+    })),
     sessions: new Set(granted.map(({ session }) => session)).size,
     operations: ops.length,
     faults: met.length,
@@ -219,7 +220,7 @@ export function describeProgram({ ending, failure, missed }: Experience): string
 }
 
 /** What a program that has failed met last, oldest first: how long before its end, and what. */
-export function lastMoments({ failure, incidents, lastFault }: Experience): [string, string][] {
+export function lastMoments({ failure, incidents, met }: Experience): [string, string][] {
   if (failure === undefined) return [];
 
   // Disconnections are left out. They are many, and the program's own end causes some too.
@@ -227,7 +228,7 @@ export function lastMoments({ failure, incidents, lastFault }: Experience): [str
     .filter(({ t, kind }) => t <= failure.t && kind !== "disconnection")
     .slice(-MAX_LAST_INCIDENTS)
     .map((incident) => ({ t: incident.t, text: describeIncident(incident) }));
-  if (lastFault !== null) moments.push({ t: lastFault.t, text: `Fault ${lastFault.text}.` });
+  moments.push(...met.slice(-MAX_LAST_FAULTS));
   if (moments.length === 0) return [["", "Nothing: it failed before the first fault."]];
 
   return moments
