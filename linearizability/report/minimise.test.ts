@@ -88,10 +88,10 @@ test("a wrong NOTEMPTY is shown with the child and the close that has removed it
 
   const { proof } = minimise(history, checkHistory(history, OPTIONS).violations[0]!, OPTIONS);
   expect(proof!.ops.map((i) => describeOp(history.operations, i))).toEqual([
-    'p1: create /p "0" → ok',
-    'p2: create /p/e "0" ephemeral → ok',
-    "p2: closeSession → ok",
-    "p1: delete /p → NOTEMPTY",
+    'client 1: create /p "0" → ok',
+    'client 2: create /p/e "0" ephemeral → ok',
+    "client 2: closeSession → ok",
+    "client 1: delete /p → NOTEMPTY",
   ]);
 });
 
@@ -105,7 +105,7 @@ test("answers that follow from a wrong refusal are no further anomalies", () => 
   );
   const { violations } = checkHistory(history, OPTIONS);
   expect(new Set(violations.map(({ ops }) => describeOp(history.operations, ops[0]!)))).toEqual(
-    new Set(["p1: delete /p if version 0 → BADVERSION"]),
+    new Set(["client 1: delete /p if version 0 → BADVERSION"]),
   );
 });
 
@@ -121,7 +121,7 @@ test("the operations near the first txn of an epoch include the last ones of the
 
   const violation = { ops: [], line: -1, zxid: makeZxid(7, 1) } as unknown as Violation;
   const { ops } = minimise(history, violation, OPTIONS);
-  expect(ops.map((i) => i - first)).toEqual([-3, -2, -1, 0, 1, 2]);
+  expect(ops.map((i) => i - first)).toEqual([-2, -1, 0, 1]);
 });
 
 function planted(seed: number, plant: Plant): Line[] {

@@ -112,7 +112,7 @@ test("a violation is explained by the few operations that show it", async () => 
     /Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
   );
 
-  expect(alone!.history.operations.count).toBe(5);
+  expect(alone!.history.operations.count).toBe(3);
   expect(alone!.violations.map(({ anomaly }) => anomaly)).toContain("stale read after sync");
 
   const { smallest, refusedAlone } = data["explanation"] as {
@@ -121,11 +121,9 @@ test("a violation is explained by the few operations that show it", async () => 
   };
   expect(refusedAlone).toBe(true);
   expect(smallest.map(({ is }) => is)).toEqual([
-    'p1: create /a "0" → ok',
-    'p1: setData /a "x" → ok v1',
-    'p1: setData /a "y" → ok v2',
-    "p2: sync /a → ok",
-    'p2: getData /a → "x" v1',
+    'client 1: setData /a "y" → ok v2',
+    "client 2: sync /a → ok",
+    'client 2: getData /a → "x" v1',
   ]);
 });
 

@@ -192,8 +192,8 @@ test.for([[[]], [["zxid", "xid"]]])(
     const { violations } = checkLinearizability(historyWith(CASES[0]!.script, "bad", variation));
 
     expect(violations.map(({ summary }) => summary)).toEqual([
-      'p102 read /config = "old" after it had seen /ready = "yes". ' +
-        'p101 wrote /config = "new" before /ready, so "new" was expected.',
+      'Client 102 read /config = "old" after it had seen /ready = "yes". ' +
+        'But client 101 wrote /config = "new" before /ready, so "new" was expected.',
     ]);
   },
 );

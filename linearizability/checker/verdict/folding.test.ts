@@ -71,7 +71,7 @@ test("a session that only one server has logged is not said to be in no log", ()
   const { violations } = judge("1 create /a 0").evidence;
   const { summary } = violations.find(({ anomaly }) => anomaly.startsWith("session without"))!;
 
-  expect(summary).toContain("was granted, but only the log of server 3 creates it, at 0x1");
+  expect(summary).toContain("But only the log of server 3 creates it, at 0x1");
 });
 
 test("a wrong read that has nothing to do with the loss stays by itself", () => {
