@@ -50,10 +50,9 @@ export interface DirectoryLockOptions {
  * - locked: this process holds the lock now.
  * - unsupported: locks are not available, but no other process seems to use the directory.
  * - busy: another process holds the lock.
- * - ours: this process already holds the lock, under another path.
  * - replaced: the path refers to another file by now, which must be opened.
  */
-type LockOutcome = "locked" | "unsupported" | "busy" | "ours" | "replaced";
+type LockOutcome = "locked" | "unsupported" | "busy" | "replaced";
 
 /**
  * Locks the directories until the process ends or the returned function is called.
@@ -73,9 +72,11 @@ export async function lockDirectories(
   };
 
   try {
-    for (const directory of new Set(directories)) {
-      const fd = await lock(join(directory, LOCK_FILE), directory, held, options);
-      if (fd !== null) held.push(fd);
+    for (const directory of directories) {
+      // Two paths may lead to the same directory.
+      const file = join(directory, LOCK_FILE);
+      const isHeld = existsSync(file) && held.some((fd) => isFileOf(fd, file));
+      if (!isHeld) held.push(await lock(file, directory, options));
     }
   } catch (error) {
     release();
@@ -87,20 +88,18 @@ export async function lockDirectories(
 
 /**
  * Locks one file, and writes into it which process holds it.
- * @param held the descriptors of the locks that this process has already
- * @returns the descriptor that holds the lock; null if one of `held` is the same file
+ * @returns the descriptor that holds the lock
  */
 async function lock(
   file: string,
   directory: string,
-  held: readonly number[],
   { purpose, timeoutMs = DEFAULT_TIMEOUT_MS, warn }: DirectoryLockOptions,
-): Promise<number | null> {
+): Promise<number> {
   const deadlineMs = performance.now() + timeoutMs;
 
   for (;;) {
     const fd = open(file, directory);
-    const outcome = fd === null ? "busy" : tryLock(fd, file, held);
+    const outcome = fd === null ? "busy" : tryLock(fd, file, directory);
 
     if (fd !== null && (outcome === "locked" || outcome === "unsupported")) {
       if (outcome === "unsupported") {
@@ -114,7 +113,6 @@ async function lock(
     }
 
     if (fd !== null) closeSync(fd);
-    if (outcome === "ours") return null;
     if (outcome === "replaced") continue;
 
     if (performance.now() >= deadlineMs) {
@@ -128,10 +126,8 @@ async function lock(
 }
 
 /** Tries once to lock the open file. If that succeeds, the file is empty afterwards. */
-function tryLock(fd: number, file: string, held: readonly number[]): LockOutcome {
-  if (held.some((other) => isSameFile(other, fd))) return "ours";
-
-  const outcome = OPENS_LOCKED ? "locked" : flock(fd);
+function tryLock(fd: number, file: string, directory: string): LockOutcome {
+  const outcome = OPENS_LOCKED && refusesOpening(file, directory) ? "locked" : flock(fd);
   if (outcome === "busy" || (outcome === "unsupported" && isHolderRunning(file))) return "busy";
 
   // Another process may have removed the file after it was opened here. A lock on a removed file
@@ -166,6 +162,13 @@ function open(file: string, directory: string): number | null {
   }
 }
 
+/** `open` ignores a flag that the system does not know, so a second attempt must show the lock. */
+function refusesOpening(file: string, directory: string): boolean {
+  const second = open(file, directory);
+  if (second !== null) closeSync(second);
+  return second === null;
+}
+
 /** Runs the program `flock`, which inherits `fd` as its descriptor 3. */
 function flock(fd: number): "locked" | "busy" | "unsupported" {
   // This does not use execa, because every server would load its hundred modules for this one call.
@@ -190,12 +193,6 @@ function tryToEmpty(fd: number): boolean {
   } catch {
     return false;
   }
-}
-
-function isSameFile(a: number, b: number): boolean {
-  const one = fstatSync(a);
-  const other = fstatSync(b);
-  return one.ino === other.ino && one.dev === other.dev;
 }
 
 // ---- the text in the lock file
