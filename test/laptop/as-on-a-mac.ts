@@ -3,6 +3,7 @@
  * process with NODE_OPTIONS. It is an emulation of the differences that we know, and no proof for a
  * real Mac.
  */
+import { spawnSync } from "node:child_process";
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { Server, Socket } from "node:net";
@@ -52,6 +53,17 @@ for (const name of ["access", "mkdtemp", "open", "readdir", "readFile", "readlin
   changeArguments(fs.promises, name, hide);
 }
 changeArguments(fs, "existsSync", hide);
+
+// A file can be locked while it is opened.
+const O_EXLOCK = 0x20;
+wrap(fs, "openSync", (original) => (path, flags, mode) => {
+  const fd = original(path, flags, mode) as number;
+  if (typeof flags !== "number" || (flags & O_EXLOCK) === 0) return fd;
+  if (spawnSync("/usr/bin/flock", ["-n", "0"], { stdio: [fd] }).status === 0) return fd;
+
+  fs.closeSync(fd);
+  throw Object.assign(new Error("EAGAIN: resource temporarily unavailable"), { code: "EAGAIN" });
+});
 
 // 127.0.0.1 is the only loopback address of IPv4.
 function withoutOtherLoopbacks(value: unknown, field: "host" | "localAddress"): unknown {

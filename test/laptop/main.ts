@@ -24,8 +24,8 @@ const NAMES = Object.keys(USES);
 
 /** The commands find only these programs, which macOS has too. */
 const PROGRAMS =
-  `node npm npx sh bash env cat cp dirname basename git grep kill ln ls mkdir mkfifo ps
-  readlink rm sed sleep tar tr true uname which`.split(/\s+/);
+  `node npm npx sh bash env cat cp dirname basename git grep kill ln ls mkdir mkfifo mv ps
+  readlink rm sed sleep tar touch tr true uname which`.split(/\s+/);
 
 const NOT_DOWNLOADED = [".git", "build", "coverage", "data", "runs"];
 const NOBODY = 65_534;
@@ -59,6 +59,7 @@ async function prepare(home: string) {
     PATH: join(home, "bin"),
     TMPDIR: join(home, "tmp/"),
     PORT: String(await consecutiveFreePorts(3)),
+    NO_COLOR: "1",
     npm_config_update_notifier: "false",
     ...(process.platform === "linux" && { NODE_OPTIONS: `--import=${emulation}` }),
   };

@@ -1,16 +1,15 @@
 import {
   chmodSync,
   mkdirSync,
-  mkdtempSync,
   readdirSync,
   readFileSync,
   rmSync,
   statSync,
   writeFileSync,
 } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, test } from "vitest";
+import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
 import { parseConfig, withMyId } from "../../server/config/config.ts";
 import { MembershipFiles } from "./membership-files.ts";
 
@@ -30,15 +29,13 @@ group.1=1:2:3
 `;
 
 function started(text: string) {
-  const folder = mkdtempSync(join(tmpdir(), "zoetrope-lists-"));
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const folder = temporaryDirectory();
   const file = join(folder, "zoo.cfg");
   writeFileSync(file, text);
 
   const reports: string[] = [];
 
-  const dataDir = mkdtempSync(join(tmpdir(), "zoetrope-lists-"));
-  onTestFinished(() => rmSync(dataDir, { recursive: true }));
+  const dataDir = temporaryDirectory();
   mkdirSync(join(dataDir, "version-2"));
   writeFileSync(join(dataDir, "version-2", "currentEpoch"), "1");
 
