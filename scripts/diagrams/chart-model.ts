@@ -240,3 +240,9 @@ function guardName(guard: unknown): string {
   // xstate's own combinators are functions with their operands as properties.
   return name === "not" ? `not ${names.join("")}` : names.join(` ${name} `);
 }
+
+/** The text of the guard that holds exactly if the given one does not. */
+export function negation(guard: string): string {
+  if (/ (and|or) /.test(guard)) return `not (${guard})`;
+  return guard.startsWith("not ") ? guard.slice("not ".length) : `not ${guard}`;
+}

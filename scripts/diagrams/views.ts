@@ -4,7 +4,13 @@
  */
 import { type Chart, charts } from "../../spec/charts.ts";
 import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
-import { type DrawnChart, type DrawnEdge, type DrawnState, drawnChart } from "./chart-model.ts";
+import {
+  type DrawnChart,
+  type DrawnEdge,
+  type DrawnState,
+  drawnChart,
+  negation,
+} from "./chart-model.ts";
 import { mergeEdges, statesIn, withClosedStates } from "./figures.ts";
 
 export interface View {
@@ -84,27 +90,27 @@ function figureOfRole(chart: DrawnChart, role: string): DrawnChart {
       children: children.map((child) => (child.path === role ? child : closed(child))),
     },
     edges: [...roleEdges, ...waysBack].map((edge) =>
-      topOf(edge.from) === role ? edge : withoutElse(edge, chart),
+      topOf(edge.from) === role ? edge : withEarlierGuards(edge, chart),
     ),
   };
 }
 
 /**
- * Replaces "else" by the negated guards, for an arrow whose alternatives are not in the picture.
+ * For an arrow whose alternatives are not in the picture. The chart takes the first alternative
+ * whose guard holds, so the label must also say that all earlier guards have failed.
  */
-function withoutElse(edge: DrawnEdge, { edges }: DrawnChart): DrawnEdge {
-  const guarded = edges
+function withEarlierGuards(edge: DrawnEdge, { edges }: DrawnChart): DrawnEdge {
+  const ofSameState = edges
     .flatMap(({ from, transitions }) => (from === edge.from ? transitions : []))
-    .filter(({ guard }) => guard !== "else");
-  const negated = (event: string) =>
-    guarded.flatMap(({ trigger, guard }) => (trigger === event ? `not ${guard}` : [])).join(", ");
+    .sort((a, b) => a.index - b.index);
 
-  return {
-    ...edge,
-    transitions: edge.transitions.map((transition) =>
-      transition.guard === "else"
-        ? { ...transition, guard: negated(transition.trigger) }
-        : transition,
-    ),
-  };
+  const transitions = edge.transitions.map((transition) => {
+    const failed = ofSameState
+      .filter(({ trigger, index }) => trigger === transition.trigger && index < transition.index)
+      .map(({ guard }) => negation(guard));
+    const own = transition.guard === "else" ? [] : [transition.guard];
+
+    return { ...transition, guard: [...failed, ...own].join(", "), guardOrder: 0 };
+  });
+  return { ...edge, transitions };
 }

@@ -19,7 +19,8 @@ export function withCaption(
     normalWay && "Bold: the normal way.",
     givingUp && "Grey: the ways to give up.",
     comparedWith && `Yellow: differs from the ${comparedWith}.`,
-    rule && "In brackets: guards that run. In italics: explanations.",
+    rule &&
+      "In brackets: guards that run, in the order of their numbers. In italics: explanations.",
     rule && "Events come from the network (blue), the disk (purple) or a timer (red).",
     rule && "Only the detailed picture has all events that leave the state as it is.",
   ].filter((sentence) => sentence !== undefined);

@@ -16,7 +16,12 @@ import {
   NAME_PADDING,
   ROW_HEIGHT,
 } from "../../../src/web/viewer/picture.tsx";
-import type { DrawnChart, DrawnState, DrawnTransition } from "../chart-model.ts";
+import {
+  type DrawnChart,
+  type DrawnState,
+  type DrawnTransition,
+  negation,
+} from "../chart-model.ts";
 import type { Content } from "../content.ts";
 import { stateAt, statesIn } from "../figures.ts";
 import { type Line, NBSP, type Span, widthOf, wrap } from "../text.ts";
@@ -170,7 +175,9 @@ export class Labels {
 
     const staying = [...internal, ...hot].find(hasKey);
     if (staying !== undefined) {
-      return [[this.#event(staying), ...guardSpans(staying.guard), remark(words)]];
+      return [
+        [this.#event(staying), ...guardSpans(staying.guard, staying.guardOrder), remark(words)],
+      ];
     }
 
     const event = ignored.find((name) => key === `${title} ${name}`);
@@ -235,7 +242,9 @@ export class Labels {
   #afterEvent(arrow: OverviewArrow, transition: DrawnTransition): Span[] {
     const { trigger, effects, target = "" } = transition;
 
-    const spans = guardSpans(this.#condition(arrow, transition));
+    // An "else" that is written out names all guards before it, and so needs no number.
+    const order = transition.guard === "else" ? 0 : transition.guardOrder;
+    const spans = guardSpans(this.#condition(arrow, transition), order);
     if (trigger === "" && spans.length === 0) spans.push(note(unbroken("at once")));
 
     const words = this.#annotations.remarks?.[remarkKeyOf(transition)];
@@ -355,16 +364,15 @@ function wrapByParts(spans: readonly Span[], maxWidth: number, indent: number): 
   return wrap(whole, maxWidth, indent);
 }
 
-/** A line may break between the parts of a guard, but not after "not". */
-function guardSpans(guard: string): Span[] {
+/** "(2) [mayReconnect]" is the second guard to be tried. An `order` of 0 is not shown. */
+function guardSpans(guard: string, order = 0): Span[] {
   if (guard === "") return [];
   if (guard === "else") return [note(guard)];
-  return [{ style: "guard", text: `[${guard.replaceAll("not ", `not${NBSP}`)}]` }];
-}
 
-function negation(guard: string): string {
-  if (/ (and|or) /.test(guard)) return `not (${guard})`;
-  return guard.startsWith("not ") ? guard.slice("not ".length) : `not ${guard}`;
+  const number = order === 0 ? [] : [remark(`(${order})`)];
+
+  // A line may break between the parts of a guard, but not after "not".
+  return [...number, { style: "guard", text: `[${guard.replaceAll("not ", `not${NBSP}`)}]` }];
 }
 
 function withCommas(spans: readonly Span[]): Span[] {

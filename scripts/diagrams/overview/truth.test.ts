@@ -82,6 +82,13 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
       const elsewhere = alternatives.filter((it) => !onArrow.includes(it));
       const isAlwaysTaken = elsewhere.length === 0 && alternatives.at(-1)?.guard === undefined;
       if (guard !== undefined && !isAlwaysTaken) mustSay(guard, "its guard");
+
+      // The first guard that holds wins, so a later one has its number, or names those before it.
+      const earlier = alternatives.slice(0, alternatives.indexOf(transition));
+      const isNumbered = words.includes(squeezed(`(${earlier.length + 1}) [${guard}]`));
+      if (guard !== undefined && !isAlwaysTaken && !isNumbered) {
+        for (const other of earlier) mustSay(`not ${other.guard}`, "that an earlier guard fails");
+      }
       if (
         guard === undefined &&
         !(words.includes("else") && elsewhere.every((it) => drawn.has(it)))
@@ -224,7 +231,10 @@ test("the observer's picture marks what differs from the follower's, and nothing
     "observing.broadcast",
   ]);
   expect(arrows.filter(({ differs }) => differs).map(({ label }) => wordsOf(label?.lines))).toEqual(
-    [expect.stringContaining("[isObserver]"), "LEADER_CONNECTED/sendOBSERVERINFO"],
+    [
+      expect.stringContaining("[notfilesAreDamaged,notelectedSelf,isObserver]"),
+      "LEADER_CONNECTED/sendOBSERVERINFO",
+    ],
   );
 });
 
