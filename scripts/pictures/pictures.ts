@@ -41,7 +41,7 @@ export const PICTURES: readonly Picture[] = [
       writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
       const selection = `#leader/${encodeURIComponent("leading.broadcast ACK#0")}`;
 
-      await page.setViewportSize({ width: 1200, height: 1060 });
+      await page.setViewportSize({ width: 1380, height: 1060 });
       await page.goto(pathToFileURL(inCheckout("build/charts/index.html")).href + selection);
       await page.getByRole("complementary", { name: "Details" }).waitFor();
       await page.getByRole("button", { name: "Fit" }).click();

@@ -139,6 +139,25 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     expect(await chart.getByRole("button", { name: /^(Open|Close) / }).count()).toBe(0);
   });
 
+  test("on a laptop, the current state of each server is on the first screen", async () => {
+    const page = await browser.newPage({ viewport: { width: 1440, height: 800 } });
+    page.setDefaultTimeout(stretched(30_000));
+    await page.goto(`http://${admin[0]}/?with=${admin.slice(1).join(",")}`);
+
+    for (const id of IDS) {
+      await page.getByRole("button", { name: new RegExp(`^Server ${id} `) }).click();
+      const visibleShare = () =>
+        page.locator('.active[data-state$=".broadcast"]').evaluate(
+          (state) =>
+            new Promise<number>((resolve) => {
+              new IntersectionObserver(([seen]) => resolve(seen!.intersectionRatio)).observe(state);
+            }),
+        );
+      await expect.poll(visibleShare).toBeGreaterThan(0.99);
+    }
+    expect(await page.evaluate(() => scrollY)).toBe(0);
+  });
+
   test("a site whose name resolves to a server gets no answers and no WebSocket", async () => {
     const page = await browser.newPage();
     page.setDefaultTimeout(stretched(30_000));

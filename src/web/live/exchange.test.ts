@@ -7,6 +7,7 @@ import {
   lastElection,
   type MessageRecord,
   type MessagesAnswer,
+  recentRows,
 } from "./exchange.ts";
 
 const EPOCH = 2 ** 32;
@@ -214,4 +215,23 @@ test("in rows, a server receives, enters its state and then sends, each at its o
 test("in rows, a message of which only one end is known arrives after it was sent", () => {
   const election = lastElection(arrowsOf([end(1, "from", 2, "LEADERINFO", 20, EPOCH)]), []);
   expect(inRows(election!).messages).toMatchObject([{ sentMs: 0, arrivesMs: 1 }]);
+});
+
+test("each recent message has a row of its own, however fast a handshake is", () => {
+  const arrows = arrowsOf([
+    end(1, "to", 2, "votes for 2", 10),
+    end(1, "to", 2, "FOLLOWERINFO", 5000),
+    end(2, "to", 1, "LEADERINFO", 5000),
+    end(1, "to", 2, "ACKEPOCH", 5001),
+  ]);
+  const mark = { lane: "Server 1", atMs: 5000, text: "discovery" };
+
+  expect(recentRows(arrows, [mark], 1000, String)).toMatchObject({
+    marks: [{ atMs: 0 }],
+    messages: [1, 2, 3].map((row) => ({ sentMs: row, arrivesMs: row })),
+    ticks: [
+      { atMs: 0, text: "5000" },
+      { atMs: 3, text: "5001" },
+    ],
+  });
 });

@@ -271,7 +271,7 @@ const BEFORE_LEADERINFO: ReadonlySet<string> = new Set([
   "ACKEPOCH",
 ]);
 
-/** Limit for an election in which servers voted for a long time. */
+/** Limits the height of a diagram, for example if servers have voted for a long time. */
 const MAX_MESSAGES = 200;
 
 /**
@@ -319,7 +319,7 @@ export function lastElection(
   return { epoch, fromMs, toMs, messages, marks: marksWithin };
 }
 
-/** An election whose "times" are the numbers of `count` rows. The ticks name the real times. */
+/** A diagram whose "times" are the numbers of `count` rows. The ticks name the real times. */
 export interface Rows {
   readonly messages: readonly LaneMessage[];
   readonly marks: readonly LaneMark[];
@@ -346,14 +346,7 @@ export function inRows({ messages, marks, fromMs }: Election): Rows {
   const rowOf = (of: LaneMessage | LaneMark, what: string): number =>
     events.findIndex((event) => event.of === of && event.what === what);
 
-  // Only the first row of each millisecond is labelled.
-  const labels = new Set<string>();
-  const ticks = events.flatMap(({ atMs }, row) => {
-    const text = `${Math.round(atMs - fromMs)} ms`;
-    if (labels.has(text)) return [];
-    labels.add(text);
-    return [{ atMs: row, text }];
-  });
+  const ticks = ticksOf(events.map(({ atMs }) => `${Math.round(atMs - fromMs)} ms`));
 
   return {
     messages: messages.map((message) => ({
@@ -365,4 +358,37 @@ export function inRows({ messages, marks, fromMs }: Election): Rows {
     ticks,
     count: events.length,
   };
+}
+
+/**
+ * Gives each message and mark since `fromMs` one row, with a level arrow. On an axis of seconds,
+ * all messages of a handshake would lie on one line.
+ */
+export function recentRows(
+  arrows: readonly LaneMessage[],
+  marks: readonly LaneMark[],
+  fromMs: number,
+  timeText: (atMs: number) => string,
+): Rows {
+  const timeOf = (event: LaneMessage | LaneMark) => ("lane" in event ? event.atMs : event.sentMs);
+  const events = [...marks, ...arrows]
+    .filter((event) => timeOf(event) >= fromMs)
+    .sort((a, b) => timeOf(a) - timeOf(b))
+    .slice(-MAX_MESSAGES);
+
+  return {
+    messages: events.flatMap((event, row) =>
+      "lane" in event ? [] : { ...event, sentMs: row, arrivesMs: row },
+    ),
+    marks: events.flatMap((event, row) => ("lane" in event ? { ...event, atMs: row } : [])),
+    ticks: ticksOf(events.map((event) => timeText(timeOf(event)))),
+    count: events.length,
+  };
+}
+
+/** Of several rows with the same time, only the first is labelled. */
+function ticksOf(timesOfRows: readonly string[]): Rows["ticks"] {
+  return timesOfRows.flatMap((text, row) =>
+    text === timesOfRows[row - 1] ? [] : { atMs: row, text },
+  );
 }

@@ -5,13 +5,13 @@
 import { useReducer, useState } from "preact/hooks";
 import { type LaneMark, Lanes } from "../player/lanes.tsx";
 import { phasesOf, timeText } from "../player/state-texts.ts";
-import { exchangeOf, inRows, laneOf, lastElection } from "./exchange.ts";
+import { exchangeOf, inRows, laneOf, lastElection, type Rows, recentRows } from "./exchange.ts";
 import { usePolling } from "./polling.ts";
 import type { Source } from "./source.ts";
 
 const REFRESH_MS = 1000;
 const WINDOW_MS = 10_000;
-const ROW_PX = 14;
+const ROW_PX = 16;
 
 /** Polls all servers for their messages, and draws them. */
 export function Messages({ sources }: { readonly sources: readonly Source[] }) {
@@ -36,6 +36,13 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
     sources.flatMap((source) => source.messageRecords()),
     sources.flatMap(marksOf),
   );
+  const recent = recentRows(
+    [...arrows, ...sources.flatMap(({ broadcasts }) => broadcasts)],
+    marks,
+    Math.max(...sources.map(({ nowMs }) => nowMs)) - WINDOW_MS,
+    timeText,
+  );
+
   const election = showsElection ? lastElection(arrows, marks) : null;
   const rows = election === null ? null : inRows(election);
   const hasUnconfirmed = election?.messages.some(({ isUnconfirmed }) => isUnconfirmed) ?? false;
@@ -53,17 +60,11 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
       {!showsElection && (
         <>
           <p>
-            The last {WINDOW_MS / 1000} seconds. Messages about transactions are counted per second,
-            so their times are estimates. Idle servers exchange only pings, which are not shown.
+            The last {WINDOW_MS / 1000} seconds, in order. Messages about transactions are counted
+            per second, so their times are estimates. Idle servers exchange only pings, which are
+            not shown.
           </p>
-          <Lanes
-            lanes={lanes}
-            messages={[...arrows, ...sources.flatMap(({ broadcasts }) => broadcasts)]}
-            marks={marks}
-            nowMs={Math.max(...sources.map(({ nowMs }) => nowMs))}
-            windowMs={WINDOW_MS}
-            timeText={timeText}
-          />
+          <Diagram lanes={lanes} rows={recent} />
         </>
       )}
       {showsElection && election === null && (
@@ -76,19 +77,25 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
             within {Math.round(election.toMs - election.fromMs)} ms, in their order.
             {hasUnconfirmed && " Dashed ones may not have arrived."}
           </p>
-          <Lanes
-            lanes={lanes}
-            messages={rows.messages}
-            marks={rows.marks}
-            ticks={rows.ticks}
-            labelsAtSenders
-            nowMs={rows.count}
-            windowMs={rows.count + 1}
-            height={(rows.count + 3) * ROW_PX}
-          />
+          <Diagram lanes={lanes} rows={rows} />
         </>
       )}
     </>
+  );
+}
+
+function Diagram({ lanes, rows }: { readonly lanes: readonly string[]; readonly rows: Rows }) {
+  return (
+    <Lanes
+      lanes={lanes}
+      messages={rows.messages}
+      marks={rows.marks}
+      ticks={rows.ticks}
+      labelsAtSenders
+      nowMs={rows.count}
+      windowMs={rows.count + 1}
+      height={(rows.count + 3) * ROW_PX}
+    />
   );
 }
 

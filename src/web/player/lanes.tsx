@@ -56,9 +56,8 @@ const HEADING_HEIGHT = 34;
 const AXIS_WIDTH = 80;
 const TEXT_HEIGHT = 12;
 
-/** The mean width of a character. */
-const CHARACTER_WIDTH = 5.8;
-const BOLD_CHARACTER_WIDTH = 6.8;
+/** The mean width of a character. Names of packets are in capitals, and marks are bold. */
+const CHARACTER_WIDTH = 7;
 
 /** The distance between the centre of a mark and its text. */
 const MARK_TEXT_OFFSET = 7;
@@ -107,7 +106,7 @@ export function Lanes({
     .filter((mark) => mark.atMs > startMs && mark.atMs <= nowMs && lanes.includes(mark.lane))
     .map((mark) => {
       const dot = { x: x(mark.lane), y: y(mark.atMs) };
-      const textWidth = mark.text.length * BOLD_CHARACTER_WIDTH;
+      const textWidth = mark.text.length * CHARACTER_WIDTH;
       const isOnLeft = dot.x + MARK_TEXT_OFFSET + textWidth > width;
       const anchorX = isOnLeft ? dot.x - MARK_TEXT_OFFSET : dot.x + MARK_TEXT_OFFSET;
 

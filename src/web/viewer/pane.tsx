@@ -155,7 +155,10 @@ export function Pane({
       "",
   );
   useLayoutEffect(() => {
-    if (followed) reveal(followed.area);
+    if (followed === undefined) return;
+
+    reveal(followed.area);
+    if (showsAll) scrollIntoFrame(svg.current!, followed.area);
   }, [followed, room]);
 
   const drawn = new Set(
@@ -265,6 +268,20 @@ function coverageClass(transitions: readonly Transition[]): string {
   const taken = transitions.filter(({ whyNoModelBasedTest }) => whyNoModelBasedTest === undefined);
   if (taken.length === transitions.length) return "tested";
   return taken.length === 0 ? "untested" : "partlyTested";
+}
+
+/**
+ * Scrolls the frame around a pane until an area of the drawing is in sight. Unlike
+ * `scrollIntoView`, it leaves the page where the reader has it.
+ */
+function scrollIntoFrame(svg: SVGSVGElement, [, top, , height]: Area): void {
+  const frame = svg.closest(".panes")!;
+  const offset = svg.getBoundingClientRect().top - frame.getBoundingClientRect().top;
+  const start = offset + zoomTransform(svg).applyY(top);
+  const end = offset + zoomTransform(svg).applyY(top + height);
+
+  const isInSight = start >= 0 && end <= frame.clientHeight;
+  if (!isInSight) frame.scrollTop += Math.min(start, (start + end - frame.clientHeight) / 2);
 }
 
 /** Chooses the scale of a layout in a pane of a given size. */

@@ -5,19 +5,33 @@
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { ChartData, Place } from "./chart-data.ts";
 
+/** How a line of a comment begins. */
+const COMMENT_START = /^\s*(\/\*+|\*|\/\/)/;
+
 interface SourceProps {
   readonly chartData: ChartData;
   readonly place: Place;
 }
 
-/** The lines of a place without their indentation, and a link to the whole file. */
+/**
+ * The source at a place, and a link to the whole file. The comment above the code becomes a
+ * paragraph, which can wrap. The code keeps its lines.
+ */
 export function Excerpt({ chartData, place }: SourceProps) {
   const [file, first, last] = place;
   const lines = (chartData.files[file] ?? "").split("\n").slice(first - 1, last);
   const indentation = lines[0]?.search(/\S/);
+
+  const codeStart = lines.findIndex((line) => !COMMENT_START.test(line));
+  const comment = lines
+    .slice(0, codeStart)
+    .map((line) => line.replace(/\*\/$/, "").replace(COMMENT_START, ""));
+  const code = lines.slice(codeStart).map((line) => line.slice(indentation));
+
   return (
     <dd class="excerpt">
-      <pre>{lines.map((line) => line.slice(indentation)).join("\n")}</pre>
+      {comment.length > 0 && <p>{comment.join(" ")}</p>}
+      <pre>{code.join("\n")}</pre>
       <SourceLink chartData={chartData} place={place} />
     </dd>
   );
