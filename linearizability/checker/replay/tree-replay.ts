@@ -21,7 +21,7 @@ import {
 } from "../../../spec/models/znode-tree.ts";
 import { type Acl, formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode, Perms } from "../../../src/common/protocol/opcodes.ts";
+import { OpCode, opName, Perms } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import {
@@ -258,7 +258,12 @@ class Replay {
     if (!this.#checkTxn(i, txn, outcome)) return;
 
     if (difference !== null) {
-      this.#reportWrongWrite(i, difference.expected, `${difference.actual} (in the log)`, "C3");
+      this.#reportWrongWrite(
+        i,
+        difference.expected,
+        `${difference.actual}, as the logs show`,
+        "C3",
+      );
     } else if (this.#timeline.fate[i] === Fate.ordered) {
       this.#checkMulti(i, outcome.results ?? []);
     }
@@ -507,9 +512,10 @@ class Replay {
     } else if (expected.startsWith("version ") || expected.startsWith("/")) {
       hint = "C10";
     }
-    this.#findings.add(
-      blameWrite(this.#history, this.#timeline, i, expected, `${actual} (in the log)`, hint),
-    );
+
+    // The client may have been told something else, or nothing.
+    const logged = hint === "Z1" ? actual : `${actual}, as the logs show`;
+    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, logged, hint));
     return false;
   }
 
@@ -628,8 +634,8 @@ class Replay {
       rule: "4 replay",
       anomaly: "transaction that cannot be applied",
       summary:
-        `The servers committed transaction ${formatZxid(zxid)} (type ${body.type}). But after ` +
-        `the transactions before it, it should have failed: ${reason}.`,
+        `The servers committed transaction ${formatZxid(zxid)} (${opName(body.type)}). But ` +
+        `after the transactions before it, it should have failed: ${reason}.`,
       ops: [],
       line: -1,
       zxid: at,

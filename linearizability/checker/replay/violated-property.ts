@@ -8,7 +8,7 @@ import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { clientsRequest, request, stateAt } from "../findings/phrases.ts";
+import { capitalized, clientsRequest, request, stateAt } from "../findings/phrases.ts";
 import type { Property, Violation } from "../findings/violation.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
@@ -47,15 +47,17 @@ export function blameWrite(
   const before = writesTo(path, history, timeline).filter(
     (event) => event.zxid < zxid && event.op >= 0,
   );
-  const reaction = hint === "Z1" ? "The servers logged" : "The result was";
+  const write = capitalized(clientsRequest(operations, i));
+  const contradiction =
+    hint === "Z1"
+      ? `${write} is in the servers' logs with ${actual}. But it should be there with ${expected}.`
+      : `${write} ${outcome(actual)}. But it should have ${outcome(expected)}.`;
+
   return {
     property,
     rule: "4 replay",
     anomaly,
-    summary:
-      `Client ${operations.proc[i]} sent its ${request(operations, i)}. ${reaction}: ` +
-      `${actual}. But it should have been: ` +
-      `${expected}.${lastChange(history, path, before.at(-1))}`,
+    summary: contradiction + lastChange(history, path, before.at(-1)),
     expected,
     actual,
     ops: [i, ...before.slice(-2).map(({ op }) => op)],
@@ -65,11 +67,21 @@ export function blameWrite(
   };
 }
 
+/** A result as a verb. Error codes are in capitals, and a multi has one for each of its parts. */
+function outcome(result: string): string {
+  if (result.startsWith("success")) return result.replace("success", "succeeded");
+  return /^[A-Z]{2}/.test(result) ? `failed with ${result}` : `resulted in ${result}`;
+}
+
 /** A further sentence, about the write on which the right answer depends. */
 function lastChange({ operations }: History, path: string, write: PathEvent | undefined): string {
   if (write?.kind === "closeSession") return ` ${path} was ephemeral, and its session had ended.`;
   if (write === undefined || write.op < 0) return "";
-  return ` The last change of ${path} was ${clientsRequest(operations, write.op)}.`;
+
+  const version = operations.versionOf(write.op);
+  const isVersionKnown = operations.op[write.op] === Op.setData && version !== undefined;
+  const effect = isVersionKnown ? `, which made it version ${version}` : "";
+  return ` The last change of ${path} was ${clientsRequest(operations, write.op)}${effect}.`;
 }
 
 /** For a multi: the znode of the op that should have failed, otherwise of the first op. */
