@@ -24,8 +24,8 @@ const NAMES = Object.keys(USES);
 
 /** The commands find only these programs, which macOS has too. */
 const PROGRAMS =
-  `node npm npx sh bash env cat cp dirname basename git grep kill ln ls mkdir mkfifo mv ps
-  readlink rm sed sleep tar touch tr true uname which`.split(/\s+/);
+  `node npm npx sh bash env cat cp dirname basename git grep gzip kill ln ls mkdir mkfifo mv
+  ps readlink rm sed sleep tar touch tr true uname which`.split(/\s+/);
 
 const NOT_DOWNLOADED = [".git", "build", "coverage", "data", "runs"];
 const NOBODY = 65_534;
@@ -54,7 +54,12 @@ async function prepare(home: string) {
 
   const emulation = join(home, "as-on-a-mac.mjs");
   cpSync(inCheckout("build/test/laptop/as-on-a-mac.js"), emulation);
+
+  // `npm run docs` installs packages, so it needs this machine's way to the registry.
+  const network = Object.entries(process.env).filter(([name]) => /_proxy$|_CA_CERTS$/i.test(name));
   const env = {
+    ...Object.fromEntries(network),
+    npm_config_registry: (await execa("npm", ["config", "get", "registry"])).stdout,
     HOME: home,
     PATH: join(home, "bin"),
     TMPDIR: join(home, "tmp/"),
