@@ -193,3 +193,18 @@ test("all mistakes of a history are named at once", () => {
   expect(() => checkLinearizability(lines)).toThrow(HistoryError);
   expect(() => checkLinearizability(lines)).toThrow(expect.objectContaining({ problems }));
 });
+
+test("a write that ignores its version is explained with the version that the znode had", () => {
+  const version = (number: number) => ({ zxid: number + 1, res: { stat: { version: number } } });
+  const { violations } = checkLinearizability([
+    ...call(1, "create", { path: "/a", data: "0" }, { zxid: 1 }),
+    ...set(1, "/a", "x", version(1)),
+    ...call(2, "setData", { path: "/a", data: "y", version: 0 }, version(2)),
+  ]);
+
+  expect(violations[0]?.summary).toBe(
+    `Client 2's write of "y" to /a (only if its version is 0) succeeded. But it should have ` +
+      `failed with BADVERSION. The last change of /a was client 1's write of "x" to /a, which ` +
+      "made it version 1.",
+  );
+});
