@@ -19,7 +19,7 @@ const loseAnswers: Nemesis = {
   about: "writes of the program take effect, but their connection breaks before the answer",
   kind: "clients",
   injectFault: (context, holdMs) =>
-    hold(context, holdMs, "one write of each kind takes effect, but loses its answer", (faults) =>
+    hold(context, holdMs, "the next write of each kind will lose its answer", (faults) =>
       faults.loseAnswers(),
     ),
 };

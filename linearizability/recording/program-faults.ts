@@ -35,30 +35,33 @@ export class ProgramFaults {
   /** By path, oldest first. */
   readonly #ephemerals = new Map<string, Ephemeral>();
 
-  /** While answers are being lost: the kinds of writes that have lost one. */
-  #lostKinds: Set<string> | null = null;
+  /** The kinds of writes that the program has made, and whether the next one loses its answer. */
+  readonly #losesNext = new Map<string, boolean>();
+  #losesNewKinds = false;
 
   /**
-   * From now on, the first successful write of each kind loses its answer. So each of a program's
-   * writes is tried, and its retry gets through.
-   * @returns a function that ends this
+   * The next successful write of each kind loses its answer. So each of a program's writes is
+   * tried, and its retry gets through.
+   * @returns a function that spares new kinds again. The known ones keep their turn, because some
+   *     writes, such as a registration, are repeated only after an expiry.
    */
   loseAnswers(): () => void {
-    this.#lostKinds = new Set();
+    for (const kind of this.#losesNext.keys()) this.#losesNext.set(kind, true);
+    this.#losesNewKinds = true;
     return () => {
-      this.#lostKinds = null;
+      this.#losesNewKinds = false;
     };
   }
 
   /** Whether the answer to this operation, which has succeeded, must not reach the program. */
   losesAnswerTo(operation: Operation): boolean {
     const changesTree = isWrite(Op[operation.op]) && operation.op !== "closeSession";
-    if (this.#lostKinds === null || !changesTree) return false;
+    if (!changesTree) return false;
 
     const kind = partsOf(operation).map(kindOf).join();
-    const isNew = !this.#lostKinds.has(kind);
-    this.#lostKinds.add(kind);
-    return isNew;
+    const loses = this.#losesNext.get(kind) ?? this.#losesNewKinds;
+    this.#losesNext.set(kind, false);
+    return loses;
   }
 
   /** Ends the session's connections, and refuses new ones. Returns a function that ends this. */

@@ -39,7 +39,7 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
   /** The number of faults that began while the program was at work. */
   readonly faults: number;
 
-  /** The nemeses of the run that did not begin during that time. */
+  /** The nemeses of the run that did not begin during that time, or found no write. */
   readonly missed: readonly string[];
 
   /** The faults that began during that time, each as a sentence. */
@@ -84,6 +84,7 @@ export function experienceOf(
   const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
   const met = periods.filter(({ from }) => from <= lastUs);
   const reached = new Set(["none", "everything", ...met.map(({ nemesis }) => nemesis)]);
+  if (!incidents.some(({ kind }) => kind === "unanswered write")) reached.delete("lose-answers");
 
   return {
     command,
@@ -209,9 +210,10 @@ export function describeExperience(experience: Experience): [label: string, text
 }
 
 /** How the program did by its own account, which is its exit code. */
-export function describeProgram({ ending, failure, missed }: Experience): string {
+export function describeProgram({ ending, failure, missed, operations }: Experience): string {
   if (failure !== undefined) return `The program FAILED with ${ending}.`;
   if (ending === null) return "The program was started elsewhere, so its result is not known.";
+  if (operations === 0) return "The program sent no request, so the run has not tried it.";
 
   const result = ending.startsWith("exit code 0")
     ? "The program passed, with exit code 0."
