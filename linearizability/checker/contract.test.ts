@@ -203,3 +203,15 @@ describe("beside clients that are not recorded", () => {
     expect(judgeShared(created, watch, set, later).violations[0]?.anomaly).toBe("lost event");
   });
 });
+
+test.for(["0x0a", "0xA"])("the session %s is the same as 0xa", (spelling) => {
+  const sync = (proc: number, session: string): Call => [
+    { kind: "invoke", proc, session, op: "sync" },
+    { kind: "ok" },
+  ];
+  expect(() => judge(sync(1, "0xa"), sync(2, spelling))).toThrow("0xa belongs to proc 1");
+});
+
+test("a misspelt field of the header is refused", () => {
+  expect(() => judge(header({ beginEmpty: false }))).toThrow("a header has no such field");
+});

@@ -3,6 +3,7 @@
  * all lines to which it applies, or on none. This file refuses lines that break the contract, and
  * fills in the others, so that the schemas of `format.ts` and the checker see complete lines.
  */
+import { Header } from "./format.ts";
 
 /** A line, or a part of one, that has not been validated yet. */
 type Fields = Record<string, unknown>;
@@ -73,7 +74,14 @@ export class OptionalFields {
       return;
     }
 
-    this.#fill(line, "t", Lines.all, this.#latestUs + (this.#isTimed ? 0 : LINE_US));
+    // "0x0A" and "0xa" are one session.
+    const { session } = line;
+    if (typeof session === "string")
+      line["session"] = session.toLowerCase().replace(/^0x0+\B/, "0x");
+
+    // A time that is refused must not also be blamed for its order among the made-up ones.
+    this.#fill(line, "t", Lines.all, this.#latestUs);
+    if (!this.#isTimed) line["t"] = this.#latestUs + LINE_US;
     if (typeof line["t"] === "number") this.#latestUs = Math.max(this.#latestUs, line["t"]);
 
     switch (line["kind"]) {
@@ -96,6 +104,12 @@ export class OptionalFields {
   }
 
   #fillHeader(line: Fields): void {
+    // The default of a misspelt field would change the verdict.
+    const known = Object.keys(Header.fields);
+    for (const field of Object.keys(line).filter((name) => !known.includes(name))) {
+      this.#refuse(field, `a header has no such field. Its fields are ${known.join(", ")}`);
+    }
+
     this.#isComplete = line["complete"] === true;
     if (line["startedAt"] === undefined) this.omitted.add("startedAt");
     line["startedAt"] ??= 0;
@@ -224,7 +238,7 @@ export class OptionalFields {
       if (this.#isComplete) {
         this.#refuse(`args.${name}`, 'is missing, although the header says "complete"');
       } else if (unknown !== undefined) {
-        this.#refuse(`args.${name}`, `is missing, and there is no argument ${unknown}`);
+        this.#refuse(`args.${unknown}`, `${op} has no such argument`);
       }
       if (value !== undefined) args[name] = value;
     }
