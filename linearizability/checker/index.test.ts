@@ -163,7 +163,7 @@ test.each([
 
 test("a misspelt argument does not get its default", () => {
   expect(() => check(call(1, "delete", { path: "/a", verison: 3 }))).toThrow(
-    "args.version: is missing",
+    "args.verison: delete has no such argument",
   );
 });
 
@@ -206,5 +206,17 @@ test("a write that ignores its version is explained with the version that the zn
     `Client 2's write of "y" to /a (only if its version is 0) succeeded. But it should have ` +
       `failed with BADVERSION. The last change of /a was client 1's write of "x" to /a, which ` +
       "made it version 1.",
+  );
+});
+
+test("a read from the future is explained with its write, even if that has no answer", () => {
+  const { violations } = checkLinearizability([
+    ...call(1, "create", { path: "/a", data: "x" }, { zxid: 1 }),
+    ...call(1, "getData", { path: "/a" }, { zxid: 2, res: { data: "y" } }),
+    ...set(1, "/a", "y", LOST),
+  ]);
+
+  expect(violations[0]?.summary).toBe(
+    `Client 1 read "y" from /a. But client 1's write of "y" to /a was sent only after that read.`,
   );
 });

@@ -180,7 +180,7 @@ export class Excerpts {
       ...ops.flatMap((i, at) =>
         linesOf(operations, i, { ...detail, id: at + 1, watches: watches.ops.has(i) }),
       ),
-      ...watches.events.filter(isWithin),
+      ...watches.events.filter((event) => isWithin(event) && event.path === watcher?.path),
       ...connections
         .filter((line) => ops.some((i) => proc[i] === line.proc && conn[i] === line.conn))
         .map(({ timeoutMs: _, ...rest }) => rest),

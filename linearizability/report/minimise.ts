@@ -4,6 +4,7 @@
  * by the checker itself, without logs. Operations are identified by their index in the history.
  */
 
+import { range } from "d3-array";
 import { cpuTimeMs } from "../../harness/cpu-time.ts";
 import { parentOf } from "../../spec/models/znode-tree.ts";
 import { type CheckOptions, checkHistory } from "../checker/check-history.ts";
@@ -53,7 +54,10 @@ export function minimise(
   const { operations } = history;
   const named = target.ops.filter((i) => i >= 0);
   const [culprit] = named;
-  if (culprit === undefined) return { proof: null, ops: nearby(history, target) };
+  const event = history.events.find(({ line }) => line === target.line);
+  if (culprit === undefined) {
+    return { proof: null, ops: event ? beforeEvent(operations, event) : nearby(history, target) };
+  }
 
   // An excerpt is judged without logs, and only these show what ClickHouse Keeper's writes did.
   // It cannot express logins and reads of subtrees either.
@@ -66,8 +70,7 @@ export function minimise(
   const untilMs = cpuTimeMs() + MAX_MS;
   const isSpent = () => cpuTimeMs() > untilMs;
 
-  const proc =
-    history.events.find(({ line }) => line === target.line)?.proc ?? operations.proc[culprit]!;
+  const proc = event?.proc ?? operations.proc[culprit]!;
   const watcher =
     target.rule === "9 watches" && target.path !== undefined
       ? { proc, path: target.path }
@@ -83,6 +86,9 @@ export function minimise(
 
     // Where a search gets stuck need not be the answer that its diagnosis blames.
     if (isOfSearch(target)) return violations.length > 0;
+
+    // An event is wrongly blamed if the excerpt lacks its watch.
+    if (!target.blamesLine && violations.some(({ blamesLine }) => blamesLine)) return false;
     return violations.some(
       (found) =>
         ops[found.ops[0]!] === culprit &&
@@ -136,7 +142,28 @@ export function minimise(
 
 const ascending = (ops: readonly number[]): number[] => [...new Set(ops)].sort((a, b) => a - b);
 
-/** For a violation without operations (logs, events): the operations just before and after it. */
+/**
+ * For an event that no watch explains: the last write of its znode, and what its client last did
+ * about watches there.
+ */
+function beforeEvent(operations: Operations, event: History["events"][number]): number[] {
+  const { count, invokeLine, op, proc, watch } = operations;
+  const earlier = range(count).filter((i) => invokeLine[i]! < event.line);
+  const ofZnode = earlier.filter((i) => pathsOf(operations, i).includes(event.path));
+
+  const isOwn = (i: number) => proc[i] === event.proc;
+  const isAboutWatch = (i: number) =>
+    watch[i] === 1 || op[i] === Op.addWatch || op[i] === Op.removeWatches;
+  const lastWatch = ofZnode.filter((i) => isOwn(i) && isAboutWatch(i)).slice(-1);
+  const restoring = earlier.filter(
+    (i) => isOwn(i) && op[i] === Op.setWatches && lastWatch.some((set) => set < i),
+  );
+  const writes = ofZnode.filter((i) => isWrite(op[i]!));
+
+  return ascending([...lastWatch, ...restoring.slice(-1), ...writes.slice(-1)]);
+}
+
+/** For a violation without operations, as in a log: the operations just before and after it. */
 function nearby({ operations }: History, { zxid, line, path }: Violation): number[] {
   const concerned: number[] = [];
   if (line < 0 && zxid <= 0) return concerned;

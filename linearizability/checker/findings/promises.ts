@@ -79,7 +79,7 @@ export const DOCUMENTED: readonly Guarantee[] = [
     ids: "C5",
     name: "durability",
     unit: "writes",
-    statement: "An acknowledged write is never lost.",
+    statement: "An acknowledged write is never lost, nor missing from a later state.",
   },
   {
     ids: "C6",

@@ -437,7 +437,7 @@ class PartialReplay {
   }
 
   #reportRefusal(path: string, fact: string, earlier: Moment): void {
-    const text = `the request was refused. But ${path} ${fact}`;
+    const text = `a condition was not met. But ${path} ${fact}`;
     this.#add(path, "C1 linearizable writes", "wrong result", text, earlier);
   }
 
@@ -452,11 +452,12 @@ class PartialReplay {
     this.#blamed.add(path);
 
     const { op, zxid } = this.#now;
+    const link = isWrite(this.#operations.op[op]!) ? "That is only right if" : "That means that";
     this.#options.findings.add({
       property,
       rule: "black box",
       anomaly,
-      summary: `${clientDid(this.#operations, op)}. That means that ${text}.`,
+      summary: `${clientDid(this.#operations, op)}. ${link} ${text}.`,
       ops: earlier.op < 0 || earlier.op === op ? [op] : [op, earlier.op],
       line: this.#operations.completeLine[op]!,
       zxid,

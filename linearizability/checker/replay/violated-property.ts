@@ -4,12 +4,16 @@
  * future, ...), and picks the other operations that prove it. `i` is the index of the operation
  * with the wrong answer.
  */
+
+import { range } from "d3-array";
 import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
-import { capitalized, clientsRequest, request, stateAt } from "../findings/phrases.ts";
+import { quote } from "../findings/describe.ts";
+import { capitalized, clientDid, clientsRequest, request, stateAt } from "../findings/phrases.ts";
 import type { Property, Violation } from "../findings/violation.ts";
+import { effectsOf } from "./effects.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -143,14 +147,21 @@ export function blameRead(
   const others = [lastWrite, evidence]
     .filter((event) => event !== undefined && event.op >= 0)
     .map((event) => event!.op);
-  return {
+
+  // If the value or the existence is wrong, the Stat would only distract.
+  const truth = contradictedFact(history, tree, i);
+  const state = `But the server answered from ${stateAt(zxid)}`;
+  const contradiction =
+    truth === null
+      ? `${capitalized(clientsRequest(operations, i))} got the answer: ${actual}. ` +
+        `${state}, so it should have been: ${expected}.`
+      : `${clientDid(operations, i)}. ${state}, in which ${truth}.`;
+
+  const violation: Violation = {
     property,
     rule: "5 reads",
     anomaly,
-    summary:
-      `Client ${operations.proc[i]} sent its ${request(operations, i)}. The answer was: ` +
-      `${actual}. But the server answered from ${stateAt(zxid)}, so it should have been: ` +
-      `${expected}.${lastChange(history, path, lastWrite)}`,
+    summary: contradiction + lastChange(history, path, lastWrite),
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],
@@ -158,6 +169,38 @@ export function blameRead(
     zxid,
     path,
   };
+
+  const later = property === "C6 reads return only written values" ? laterWriter(history, i) : -1;
+  if (later < 0) return violation;
+
+  const summary =
+    `${clientDid(operations, i)}. But ${clientsRequest(operations, later)} was sent only after ` +
+    "that read.";
+  return { ...violation, anomaly: "read from the future", summary, ops: [i, later] };
+}
+
+/** The existence or the value of the znode, if the read gets one of them wrong. */
+function contradictedFact({ operations }: History, tree: ZnodeTree, i: number): string | null {
+  const path = operations.path[i]!;
+  const node = tree.nodes.get(path);
+
+  if (operations.err[i] === "NONODE") return node === undefined ? null : `${path} exists`;
+  if (operations.err[i] !== "") return null;
+  if (node === undefined) return `${path} does not exist`;
+
+  const isValueWrong = operations.op[i] === Op.getData && operations.data[i] !== node.data;
+  return isValueWrong ? `${path} has the value ${quote(node.data)}` : null;
+}
+
+/** The first write of the value that a read has returned, if it was sent after the read; or -1. */
+function laterWriter({ operations }: History, i: number): number {
+  const { op, err, path, data, invoked, completed, count } = operations;
+  if (op[i] !== Op.getData || err[i] !== "") return -1;
+
+  const first = range(count).find((write) =>
+    effectsOf(operations, write).some((it) => it.path === path[i] && it.data === data[i]),
+  );
+  return first !== undefined && invoked[first]! > completed[i]! ? first : -1;
 }
 
 interface Classification {

@@ -15,7 +15,7 @@ import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
 import { hex } from "../findings/describe.ts";
-import { clientsRequest, describeChange, did } from "../findings/phrases.ts";
+import { clientsRequest, describeChange, did, request } from "../findings/phrases.ts";
 import type { Findings, LeftOut, Property, Violation } from "../findings/violation.ts";
 import type { Logins } from "./logins.ts";
 import { lowerBound } from "./merged-log.ts";
@@ -684,10 +684,12 @@ class WatchCheck {
     }
 
     const hasReconnected = op[watch.op] === Op.setWatches || conn[watch.op] !== conn[reply];
-    const when = hasReconnected ? "After a reconnection, the" : "Later the";
+    const reconnection = hasReconnected
+      ? " The client has reconnected since it set that watch."
+      : "";
     return (
-      `${watched} ${when} client ${did(operations, reply)}, and by then its server had ` +
-      "applied that change."
+      `${watched}${reconnection} The event was due before the answer to its later ` +
+      `${request(operations, reply)}, because the server had applied the change by then.`
     );
   }
 }
