@@ -30,5 +30,5 @@ export const USES: Readonly<Record<string, Use>> = {
     prints: "build/charts/index.html",
   },
   bench: { line: "npm run bench", prints: "nothing to compare with" },
-  docs: { line: "npm run docs", prints: "build/site" },
+  docs: { line: "npm run docs", prints: "Built runs/site/html" },
 };
