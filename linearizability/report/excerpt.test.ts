@@ -17,6 +17,9 @@ const violationsOf = (lines: readonly Line[]) =>
     ({ summary }) => summary,
   );
 
+/** With this seed and `smallMix`, a delete is refused with NOTEMPTY, and its answer is lost. */
+const LOST_DELETE_OF_A_PARENT = 1_336_213_230;
+
 test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as const))(
   "%s",
   (_, mix) => {
@@ -46,6 +49,7 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
         expect(violationsOf(excerpts.of(selection).lines), JSON.stringify(selection)).toEqual([]);
       }
     });
-    fc.assert(property, { numRuns: Number(process.env["EXCERPT_RUNS"] ?? 30) });
+    const numRuns = Number(process.env["EXCERPT_RUNS"] ?? 30);
+    fc.assert(property, { numRuns, examples: [[LOST_DELETE_OF_A_PARENT]] });
   },
 );

@@ -274,10 +274,12 @@ const statOf = (path: string): Aspect[] => [`content ${path}`, `children ${path}
 function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[] {
   const op = operations.op[i]!;
   const path = operations.path[i]!;
-  const hasFailed = operations.outcome[i] === Outcome.fail;
   if (isRead(op)) {
     return [...existenceOf(path), ...(isWhole || op === Op.getACL ? statOf(path) : [])];
   }
+
+  // A write without an answer may have been refused too, so the reasons for that must be kept.
+  const mayHaveFailed = operations.outcome[i] !== Outcome.ok;
 
   return partsOf(operations, i).flatMap(({ op: name, args, created = args.path }): Aspect[] => {
     if (name === "create") {
@@ -291,11 +293,11 @@ function aspectsOf(operations: Operations, i: number, isWhole: boolean): Aspect[
     }
 
     const [content, children] = statOf(args.path) as [Aspect, Aspect];
-    const hasStat = name.startsWith("set") && operations.outcome[i] === Outcome.ok;
+    const hasStat = name.startsWith("set") && !mayHaveFailed;
     return [
       ...existenceOf(args.path),
       ...(isWhole && (hasStat || args.version !== -1) ? [content] : []),
-      ...(isWhole && (hasStat || (name === "delete" && hasFailed)) ? [children] : []),
+      ...(isWhole && (hasStat || (name === "delete" && mayHaveFailed)) ? [children] : []),
     ];
   });
 }
