@@ -246,7 +246,7 @@ class ServerHost {
   #isStepping = false;
 
   /** Inputs that arrived while the server was processing another one. */
-  #waitingInputs: Input[] = [];
+  readonly #waitingInputs: Input[] = [];
 
   #isTurnEndDue = false;
   readonly #acceptSlice = new TimeSlice(environment.monotonicMs, ACCEPT_SLICE_MS);
@@ -353,10 +353,9 @@ class ServerHost {
     this.#isStepping = true;
     try {
       this.#server.step(input, this.#effects);
-      for (let i = 0; i < this.#waitingInputs.length; i++) {
-        this.#server.step(this.#waitingInputs[i] as Input, this.#effects);
+      while (this.#waitingInputs.length > 0) {
+        this.#server.step(this.#waitingInputs.shift() as Input, this.#effects);
       }
-      this.#waitingInputs.length = 0;
     } catch (error) {
       this.#crash(error);
       return;
