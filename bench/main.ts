@@ -4,11 +4,9 @@
  * - record: adds a commit to the history, whose newest commit is the baseline.
  * - measure: prints tables of throughput and latency, also beside Apache ZooKeeper.
  * - connect: puts load on servers that are already running.
- * - clients: compares client libraries.
  * - publish: writes a result into the documentation.
  */
 import { runTool, UsageError } from "../src/cli/command-line.ts";
-import { measureClients } from "./clients/compare-clients.ts";
 import { compareRevisions, recordRevision } from "./comparison/command.ts";
 import { measure } from "./measure.ts";
 import { benchOptions, command } from "./options.ts";
@@ -38,8 +36,6 @@ await runTool(command, (given) => {
       return recordRevision(options).catch(asNoResult);
     case "measure":
       return measure(options);
-    case "clients":
-      return measureClients(options);
     case "publish":
       publish(options.file);
       return 0;

@@ -1,7 +1,7 @@
 /**
  * The mode of `npm run bench` that measures speed. It puts load on real server processes over real
- * sockets, and reports the results as tables, JSON and a page. With `--peer`, a second system gets
- * the same load: Apache ZooKeeper, or another checkout.
+ * sockets, and reports the results as tables, JSON and a page. With `--peer`, other systems get
+ * the same load: Apache ZooKeeper as it comes and tuned, or another checkout.
  */
 import { writeFileSync } from "node:fs";
 import { UsageError } from "../src/cli/command-line.ts";
@@ -10,15 +10,13 @@ import { HAS_USAGE, NO_USAGE } from "./load/process-usage.ts";
 import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, resultFile } from "./paths.ts";
 import { hottestFunctions } from "./profile.ts";
-import { type GoalSet, goalsOf, goalsTable } from "./report/goals.ts";
 import { clock, Progress } from "./report/progress.ts";
 import { resultTables } from "./report/table.ts";
-import { BenchResult, thisMachine } from "./results.ts";
+import { BenchResult, OURS, thisMachine } from "./results.ts";
 import { estimateSeconds, generatorCheck, generatorNote, runAll } from "./run.ts";
 import { type Scenario, selectScenarios } from "./scenarios.ts";
-import { type System, zoetrope, zookeeper } from "./systems/system.ts";
-
-const OURS = "zoetrope";
+import { apacheSystems } from "./systems/apache.ts";
+import { type System, zoetrope } from "./systems/system.ts";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
@@ -28,7 +26,9 @@ export async function measure(options: MeasureOptions): Promise<number> {
     ({ kind }) => kind === "load" || (HAS_USAGE && !options.tls),
   );
   if (scenarios.length === 0) {
-    throw new UsageError(`No scenario of this set has ${options.only.join(" or ")} in its name.`);
+    throw new UsageError(
+      "These scenarios are no steady loads, so they run only on Linux, and without --tls.",
+    );
   }
 
   const date = new Date().toISOString();
@@ -49,21 +49,9 @@ export async function measure(options: MeasureOptions): Promise<number> {
   if (note !== "") say(`\n${note}`);
   if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
 
-  const hasGoals =
-    (names[1] === "zookeeper" && options.set !== "read-heavy") ||
-    options.set === "goals" ||
-    options.set === "large";
-  const goals = hasGoals ? goalsOf(measurements, OURS, "zookeeper", goalSetOf(options)) : [];
-  if (goals.some(({ met }) => met !== null)) say(`\n${goalsTable(goals)}`);
-
-  await writeResult(out, { date, machine: thisMachine(), systems, measurements, goals }, scenarios);
+  await writeResult(out, { date, machine: thisMachine(), systems, measurements }, scenarios);
   if (profileDir !== null) say(hottestFunctions(profileDir));
   return Number(process.exitCode ?? 0);
-}
-
-function goalSetOf({ tls, set }: MeasureOptions): GoalSet {
-  if (tls) return "tls";
-  return set === "large" || set === "everyday" ? set : "usual";
 }
 
 /** Writes the result as JSON to `out`, and as a page beside it. */
@@ -80,7 +68,7 @@ export async function writeResult(
   say(`\nWritten: ${out}\n         ${html}`);
 }
 
-/** Our system, followed by the one that `--peer` names, if any. */
+/** Our system, followed by those that `--peer` asks for, if any. */
 function systemsOf(
   { peer, serverBuild, slowdown, tls }: MeasureOptions,
   profileDir: string | null,
@@ -92,15 +80,8 @@ function systemsOf(
     slowdown,
   });
   if (peer === null) return [ours];
-  if (peer !== "zookeeper") return [ours, zoetrope(peer, { name: "peer" })];
-
-  const theirs = zookeeper(tls);
-  if (theirs === null) {
-    throw new UsageError(
-      "Apache ZooKeeper is not installed here (Debian: zookeeper; or set ZOOKEEPER_HOME).",
-    );
-  }
-  return [ours, theirs];
+  if (peer === "zookeeper") return [ours, ...apacheSystems({ tls })];
+  return [ours, zoetrope(peer, { name: "peer" })];
 }
 
 function say(line: string): void {

@@ -83,34 +83,28 @@ export interface ConnectOptions
   readonly connectString: string;
 }
 
-/** Compares client libraries on one server. */
-export interface ClientsOptions {
-  readonly kind: "clients";
-  readonly rounds: number;
-
-  /** Whether that server is Apache ZooKeeper. */
-  readonly onApache: boolean;
-}
-
 export type BenchOptions =
   | CompareOptions
   | ConnectOptions
   | RecordOptions
   | MeasureOptions
-  | ClientsOptions
   | { readonly kind: "publish"; readonly file: string };
 
 /** The options that need servers which the bench starts itself. */
-const OWN_SERVERS = ["set", "goals", "peer", "profile", "tls", "generatorCheck"];
+const OWN_SERVERS = ["set", "peer", "profile", "tls", "generatorCheck"];
 
 /** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 
+const ROUNDS = 5;
+const SECONDS = 2;
+
 export const command = commandLine(
   "npm run bench --",
   `Without options: shows whether throughput, latency or the round trip of a read-heavy load has
-  changed since the last recorded commit. That commit is built, and its servers run in turns with
-  those of the working tree. Takes up to five minutes, and needs a machine that does nothing else.
+  become worse since the last recorded commit. That commit is built, and its servers run in turns
+  with those of the working tree. Takes up to five minutes, and needs a machine that does nothing
+  else.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
   undecided result is no failure.`,
@@ -152,9 +146,9 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--set <name>",
-      "the set of scenarios. standard: takes 5 minutes. everyday: idle servers, and clients " +
-        "that wait for each answer. read-heavy: curves of throughput and latency. large: " +
-        "millions of znodes and watches. wide: everything",
+      "the set of scenarios. standard (the default): the published table, 10 minutes for " +
+        "each system. read-heavy: only its curves of throughput and latency. large: the " +
+        "figures of the sizing guide, with millions of znodes and watches",
     ).choices(SETS),
   )
   .addOption(
@@ -164,20 +158,23 @@ export const command = commandLine(
         "the set read-heavy does. It writes only below one new znode, which is removed afterwards",
     ).conflicts([...OWN_SERVERS, "data", "serverBuild", "plantedSlowdown"]),
   )
-  .option("--goals", "the same as --set goals")
   .option(
     "--only <names>",
     "run only the scenarios with these names, or else those whose names contain " +
-      "them. For example, 1-50x50-r100 is 1 server, 50 sessions with 50 outstanding " +
+      "them. For example, 3-60x50-r100 is 3 servers, 60 sessions with 50 outstanding " +
       "requests each, and 100 % reads",
     commaList,
   )
   .option(
     "--peer <zookeeper|dir>",
-    "alternate with Apache ZooKeeper, or with another checkout, under the same load",
+    "take turns with Apache ZooKeeper, as it comes and tuned, or with another checkout",
   )
-  .option("--rounds <n>", "number of runs of each scenario; the median is shown", integer(1))
-  .option("--seconds <s>", "length of a run, after a warm-up", positive)
+  .option(
+    "--rounds <n>",
+    `runs of each load, of which the median is shown; default: ${ROUNDS}`,
+    integer(1),
+  )
+  .option("--seconds <s>", `length of a run; default: ${SECONDS}`, positive)
   .option("--tls", "connect over TLS, without client certificates")
   .option(
     "--profile",
@@ -186,43 +183,16 @@ export const command = commandLine(
   .option("--generator-check", "measure the load generator's maximum against a bare socket loop")
   .optionsGroup("Other tools:")
   .option(
-    "--clients",
-    "compare client libraries on one server: zoetrope, node-zookeeper-client, zookeeper and " +
-      "kazoo. The npm packages are installed into runs/bench/clients first. It takes --rounds, " +
-      "and --peer zookeeper for Apache's server",
-  )
-  .option(
     "--publish <file>",
-    "write the tables of a run with --goals --peer zookeeper into README.md and " +
+    "write the tables of a run with --peer zookeeper into README.md and " +
       "docs/evidence/benchmarks.md",
   );
-
-const CLIENT_ROUNDS = 3;
-
-/** The default numbers of rounds and seconds: for each set, and for `--only` without a set. */
-const LENGTHS: Readonly<Record<SetName | "only", readonly [rounds: number, seconds: number]>> = {
-  standard: [2, 1.6],
-  wide: [2, 2],
-  goals: [3, 3],
-  everyday: [3, 4],
-  "read-heavy": [2, 2],
-  large: [3, 4],
-  only: [2, 5],
-};
 
 /** Decides what is asked for, and fills in the defaults that depend on other options. */
 export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   if (given.publish !== undefined) {
     refuseOthers("publish");
     return { kind: "publish", file: given.publish };
-  }
-  if (given.clients) {
-    refuseOthers("clients", "rounds", "peer");
-    const { rounds = CLIENT_ROUNDS, peer } = given;
-    if (peer !== undefined && peer !== "zookeeper") {
-      throw new UsageError("With --clients, --peer can only be zookeeper.");
-    }
-    return { kind: "clients", rounds, onApache: peer !== undefined };
   }
 
   const { out = null, data: dataDir = null, serverBuild = null } = given;
@@ -245,11 +215,8 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   }
 
   const { peer = null, profile = false, tls = false, generatorCheck = false } = given;
-  const set = given.goals ? "goals" : (given.set ?? "standard");
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
-  const [defaultRounds, defaultSeconds] =
-    LENGTHS[only.length > 0 && given.set === undefined ? "only" : set];
-  const { rounds = defaultRounds, seconds = defaultSeconds } = given;
+  const { set = "standard", rounds = ROUNDS, seconds = SECONDS } = given;
 
   if (given.connect !== undefined) {
     return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
@@ -269,11 +236,11 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
 }
 
 /** @throws UsageError if the user has given an option that this tool would ignore */
-function refuseOthers(tool: string, ...allowed: readonly string[]): void {
+function refuseOthers(tool: string): void {
   for (const option of command.options) {
     const name = option.attributeName();
     const isGiven = command.getOptionValueSource(name) === "cli";
-    if (isGiven && name !== tool && !allowed.includes(name)) {
+    if (isGiven && name !== tool) {
       throw new UsageError(`--${tool} cannot be used with ${option.long}.`);
     }
   }

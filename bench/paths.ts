@@ -4,7 +4,7 @@ import { dirname, join, resolve } from "node:path";
 import { inCheckout } from "../harness/checkout.ts";
 
 export const CHECKOUT = inCheckout(".");
-export const RESULTS = join(CHECKOUT, "runs", "bench");
+const RESULTS = join(CHECKOUT, "runs", "bench");
 
 /** The recorded commits, and the reference beside which they were measured. */
 export const BASELINE = join(CHECKOUT, "bench", "baseline.json");

@@ -7,6 +7,11 @@
 import { cpus, release } from "node:os";
 import * as S from "effect/Schema";
 
+// The names of the systems in a run beside Apache ZooKeeper.
+export const OURS = "zoetrope";
+export const APACHE = "apache";
+export const APACHE_TUNED = "apache-tuned";
+
 /**
  * A measured number. JSON has null in place of NaN and Infinity, which result from too few samples.
  */
@@ -123,19 +128,23 @@ const EventMeasurement = S.Struct({
 });
 export type EventMeasurement = typeof EventMeasurement.Type;
 
-const Measurement = S.Union(LoadMeasurement, EventMeasurement);
-export type Measurement = typeof Measurement.Type;
+/** The runs of a steady load on one system before it was measured (warm-up.ts). */
+const WarmUp = S.Struct({
+  kind: S.Literal("warm-up"),
+  scenario: S.String,
+  system: S.String,
 
-/** A performance goal: its subject, its bound and the measured value, all as text. */
-const GoalResult = S.Struct({
-  what: S.String,
-  goal: S.String,
-  measured: S.String,
+  /** The length of all runs together, and the operations per second in each. */
+  seconds: Quantity,
+  rates: S.Array(Quantity),
 
-  /** null if not measured in this run. */
-  met: S.NullOr(S.Boolean),
+  /** False if the bench gave up before the servers were warm. */
+  isComplete: S.Boolean,
 });
-export type GoalResult = typeof GoalResult.Type;
+export type WarmUp = typeof WarmUp.Type;
+
+const Measurement = S.Union(LoadMeasurement, WarmUp, EventMeasurement);
+export type Measurement = typeof Measurement.Type;
 
 /** The file of a run of scenarios. */
 export const BenchResult = S.Struct({
@@ -143,7 +152,6 @@ export const BenchResult = S.Struct({
   machine: Machine,
   systems: S.Array(S.Struct({ name: S.String, title: S.String })),
   measurements: S.Array(Measurement),
-  goals: S.Array(GoalResult),
 });
 export type BenchResult = typeof BenchResult.Type;
 
@@ -151,7 +159,7 @@ export type BenchResult = typeof BenchResult.Type;
 const Estimate = S.Struct({ change: Quantity, low: Quantity, high: Quantity });
 export type Estimate = typeof Estimate.Type;
 
-const Verdict = S.Literal("worse", "better", "unchanged", "undecided");
+const Verdict = S.Literal("worse", "better", "not-worse", "undecided");
 export type Verdict = typeof Verdict.Type;
 
 /** One figure, measured on two revisions (comparison/figures.ts). */
@@ -169,6 +177,9 @@ const Change = S.Struct({
 
   /** Why the verdict is "undecided", in whole sentences; null for all other verdicts. */
   doubt: S.NullOr(S.String),
+
+  /** The share by which it is worse at most; null if the machine may have hidden a larger loss. */
+  maxLoss: S.NullOr(Quantity),
 
   /** now / before in each pass, oldest first. */
   ratios: S.Array(Quantity),

@@ -1,41 +1,25 @@
 /**
- * Runs the bench's scenarios on one or two systems, such as Zoetrope and Apache ZooKeeper. Steady
+ * Runs the bench's scenarios on one or more systems, such as Zoetrope and Apache ZooKeeper. Steady
  * loads run in rounds, in which the systems take turns. Events, which are all other scenarios, run
- * one after the other, except that all idle ones share their long wait.
+ * one after the other.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Ensemble } from "../harness/processes/ensemble.ts";
+import { sum } from "d3-array";
 import { EVENTS, SeedSnapshots } from "./events/events.ts";
-import { runLoad } from "./load/run-load.ts";
-import { measurementOf, median } from "./measurement.ts";
-import { chartStepsOf, stallsOf, watchStalls } from "./probe/probe-client.ts";
+import { median } from "./measurement.ts";
 import type { Progress } from "./report/progress.ts";
 import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
-import type { LoadMeasurement, Measurement, Stalls } from "./results.ts";
-import {
-  type EventScenario,
-  IDLE_SECONDS,
-  type LoadScenario,
-  type Scenario,
-  warmUpOf,
-} from "./scenarios.ts";
+import type { Measurement } from "./results.ts";
+import type { EventScenario, LoadScenario, Scenario } from "./scenarios.ts";
+import { type Running, SteadyLoad } from "./steady-load.ts";
 import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 
-/** The warm-up before each run, which is not measured. */
-export const WARM_UP_MS = 600;
-
-/** The warm-up of newly started servers that is enough for Node. */
-const FIRST_WARM_UP_MS = 3000;
-
-/** A JVM needs longer, because it compiles code while running. */
-const FIRST_WARM_UP_BESIDE_JVM_MS = 8000;
-
-/** Estimated times for the progress display: what each run needs around it, and each start. */
-const AROUND_SECONDS = 0.4;
-const ENSEMBLE_SECONDS = 1.5;
+/** Estimates for the progress display: the time around each run, and the runs of a warm-up. */
+const AROUND_SECONDS = 0.6;
+const USUAL_WARM_UP_RUNS = 12;
 
 export interface RunOptions {
   /** The number of runs of each load on each system, and the length of a run. */
@@ -52,26 +36,14 @@ export function estimateSeconds(
   systems: number,
   { rounds, seconds }: RunOptions,
 ): number {
-  const loads = scenarios.filter((scenario) => scenario.kind === "load");
-  const ensembles = new Set(loads.map(({ servers }) => servers)).size;
-  const events = scenarios.filter((scenario) => scenario.kind === "event");
-  const busy = events.filter(({ isIdle }) => !isIdle);
-  const warmUp = warmUpMs(systems) / 1000;
+  return sum(scenarios, (scenario) => {
+    if (scenario.kind === "event") {
+      return scenario.seconds * (scenario.skipsPeer || scenario.isIdle ? 1 : systems);
+    }
 
-  return (
-    ensembles * systems * (ENSEMBLE_SECONDS + warmUp) +
-    loads.length * rounds * roundSeconds(systems, seconds) +
-    (busy.length < events.length ? IDLE_SECONDS : 0) +
-    busy.reduce((sum, event) => sum + event.seconds * (event.skipsPeer ? 1 : systems), 0)
-  );
-}
-
-function roundSeconds(systems: number, seconds: number): number {
-  return systems * (WARM_UP_MS / 1000 + seconds + AROUND_SECONDS);
-}
-
-function warmUpMs(systems: number): number {
-  return systems > 1 ? FIRST_WARM_UP_BESIDE_JVM_MS : FIRST_WARM_UP_MS;
+    const runs = rounds + (scenario.ratePerSecond === null ? USUAL_WARM_UP_RUNS : 0);
+    return systems * runs * (seconds + AROUND_SECONDS);
+  });
 }
 
 /** Runs all scenarios. One that fails is reported and sets the process's exit code to 1. */
@@ -101,7 +73,7 @@ class LoadGroup {
   readonly #systems: readonly System[];
   readonly #options: RunOptions;
   readonly #progress: Progress;
-  readonly #measured: LoadMeasurement[] = [];
+  readonly #measured: Measurement[] = [];
 
   constructor(systems: readonly System[], options: RunOptions, progress: Progress) {
     this.#systems = systems;
@@ -110,8 +82,8 @@ class LoadGroup {
   }
 
   /** Starts an ensemble of each system, runs the scenarios on all of them, and stops them. */
-  async run(servers: number, scenarios: readonly LoadScenario[]): Promise<LoadMeasurement[]> {
-    const { dataDir, rounds, tls } = this.#options;
+  async run(servers: number, scenarios: readonly LoadScenario[]): Promise<Measurement[]> {
+    const { dataDir, tls } = this.#options;
     const progress = this.#progress;
     const running: Running[] = [];
     const certificates = mkdtempSync(join(tmpdir(), "zoetrope-bench-tls-"));
@@ -125,23 +97,13 @@ class LoadGroup {
           ensemble: await startSystem(system, { servers, settings, parentDir: dataDir }),
         });
       }
-      for (const target of running) await this.#warm(target, warmUpOf(servers));
 
-      let preparedNodes = "";
       for (const scenario of scenarios) {
-        // Successive scenarios that differ only in their share of reads use the same znodes.
-        const neededNodes = JSON.stringify({ ...scenario.work, readPercent: 0 });
-        if (neededNodes !== preparedNodes) {
-          for (const { ensemble } of running) await prepare(ensemble, scenario);
-          preparedNodes = neededNodes;
-        }
-
-        for (let round = 1; round <= rounds; round++) {
-          await this.#round(running, scenario, round).catch((error: Error) => {
-            progress.printFailure(scenario.title, error);
-            process.exitCode = 1;
-          });
-        }
+        await this.#runScenario(running, scenario).catch((error: Error) => {
+          progress.printFailure(scenario.title, error);
+          process.exitCode = 1;
+        });
+        progress.advance(estimateSeconds([scenario], running.length, this.#options));
       }
     } finally {
       await Promise.all(running.map(({ ensemble }) => stopSystem(ensemble)));
@@ -150,130 +112,62 @@ class LoadGroup {
     return this.#measured;
   }
 
-  async #warm(target: Running, scenario: LoadScenario): Promise<void> {
-    await prepare(target.ensemble, scenario);
+  async #runScenario(running: readonly Running[], scenario: LoadScenario): Promise<void> {
+    const { rounds } = this.#options;
+    const loads: SteadyLoad[] = [];
 
-    this.#progress.beginStep(`warm-up · ${target.system.name}`);
-    const windowMs = warmUpMs(this.#systems.length);
-    await this.#measure(target, scenario, { warmUpMs: 0, windowMs });
-    this.#progress.advance(ENSEMBLE_SECONDS + windowMs / 1000);
-  }
+    try {
+      for (const one of running) loads.push(await SteadyLoad.open(one, scenario, this.#options));
+      if (scenario.ratePerSecond === null) await this.#warmUp(loads, scenario);
 
-  /** Runs the scenario once on each system. */
-  async #round(running: readonly Running[], scenario: LoadScenario, round: number): Promise<void> {
-    const { rounds, seconds } = this.#options;
-    for (const target of running) {
-      const what = `${scenario.title} · ${round}/${rounds} · ${target.system.name}`;
-      this.#progress.beginStep(what);
+      for (let round = 1; round <= rounds; round++) {
+        for (const load of loads) {
+          const what = `${scenario.title} · ${round}/${rounds} · ${load.system}`;
+          this.#progress.beginStep(what);
 
-      const lengths = { warmUpMs: WARM_UP_MS, windowMs: seconds * 1000 };
-      const measurement = await this.#measure(target, scenario, lengths);
-      this.#measured.push(measurement);
-      this.#progress.printLoad(what, measurement);
+          const measurement = await load.measure();
+          this.#measured.push(measurement);
+          this.#progress.printLoad(what, measurement);
+        }
+      }
+    } finally {
+      for (const load of loads) await load[Symbol.asyncDispose]();
     }
-    this.#progress.advance(roundSeconds(running.length, seconds));
-  }
-
-  /** @throws Error if the load fails, or a request is answered with an error */
-  async #measure(
-    { system, ensemble }: Running,
-    scenario: LoadScenario,
-    lengths: { readonly warmUpMs: number; readonly windowMs: number },
-  ): Promise<LoadMeasurement> {
-    const { work, sessions, outstanding } = scenario;
-    const { ports, pids } = ensemble;
-    const { tls } = this.#options;
-    const ratePerSecond = scenario.followsPeer ? this.#rateOf(scenario) : scenario.ratePerSecond;
-
-    // Watching for stalls wakes each server 500 times a second, which would distort a light load.
-    const measuresStalls = ratePerSecond === null || scenario.followsPeer;
-
-    let stalls: Stalls | null = null;
-    let stepsBefore: number | null = null;
-    let chartSteps: number | null = null;
-    const outcome = await runLoad(
-      {
-        kind: "load",
-        ports,
-        pids,
-        tls,
-        work,
-        sessions,
-        outstanding,
-        ratePerSecond,
-        ...lengths,
-      },
-      {
-        opens: async () => {
-          stepsBefore = await chartStepsOf(ensemble);
-          if (measuresStalls) watchStalls(ensemble);
-        },
-        closes: async () => {
-          if (measuresStalls) stalls = await stallsOf(ensemble);
-          const steps = await chartStepsOf(ensemble);
-          chartSteps = steps === null || stepsBefore === null ? null : steps - stepsBefore;
-        },
-      },
-    );
-
-    if (outcome.errors > 0) {
-      const { errors, firstError } = outcome;
-      throw new Error(
-        `${scenario.title}: ${system.name} answered ${errors} requests with an error, the ` +
-          `first with the ZooKeeper error code ${firstError}`,
-      );
-    }
-
-    const seen = { stalls, chartSteps, offeredPerSecond: ratePerSecond };
-    return measurementOf(scenario.name, system.name, outcome, seen);
   }
 
   /**
-   * Half of the peer's throughput with the same percentage of reads; without a peer, the scenario's
-   * own rate.
+   * The last runs of a warm-up do not count as measurements. They were chosen because they were no
+   * faster than those before them, so they would be too slow on average.
    */
-  #rateOf({ servers, work, ratePerSecond }: LoadScenario): number | null {
-    const peer = this.#systems[1];
-    if (peer === undefined) return ratePerSecond;
+  async #warmUp(loads: readonly SteadyLoad[], { title }: LoadScenario): Promise<void> {
+    // Zoetrope is the first system. It comes last here, because V8 discards code while it is idle.
+    for (const load of loads.toReversed()) {
+      const what = `${title} · warm-up · ${load.system}`;
+      while (load.needsWarming) {
+        this.#progress.beginStep(`${what}, ${Math.round(load.warmUp.seconds)} s so far`);
+        await load.warm();
+      }
 
-    const pipelined = new RegExp(`^${servers}-[56]0x50-r${work.readPercent}$`);
-    const peerRuns = this.#measured.filter(
-      ({ scenario, system }) => system === peer.name && pipelined.test(scenario),
-    );
-    if (peerRuns.length === 0) return ratePerSecond;
-
-    return Math.round(median(peerRuns.map((run) => run.operationsPerSecond)) / 2);
+      this.#measured.push(load.warmUp);
+      this.#progress.printWarmUp(what, load.warmUp);
+    }
   }
-}
-
-/** A system with the ensemble that was started for it. */
-interface Running {
-  readonly system: System;
-  readonly ensemble: Ensemble;
-}
-
-async function prepare(ensemble: Ensemble, { work }: LoadScenario): Promise<void> {
-  await runLoad({ kind: "prepare", ports: ensemble.ports, work });
-}
-
-/** An event, and the system that it is run on. */
-interface EventRun {
-  readonly scenario: EventScenario;
-  readonly system: System;
 }
 
 async function runEvents(
   events: readonly EventScenario[],
   systems: readonly System[],
-  { dataDir }: RunOptions,
+  options: RunOptions,
   progress: Progress,
 ): Promise<Measurement[]> {
+  const { dataDir } = options;
   const seeds = new SeedSnapshots(dataDir);
   const seed = (nodes?: number) => seeds.get(nodes);
 
-  const measure = async ({ scenario, system }: EventRun): Promise<Measurement[]> => {
+  const measure = async (scenario: EventScenario, system: System): Promise<Measurement[]> => {
+    progress.beginStep(`${scenario.title} · ${system.name}`);
     try {
-      const measurement = await EVENTS[scenario.event]({ system, scenario, dataDir, seed });
+      const measurement = await EVENTS[scenario.name]({ system, scenario, dataDir, seed });
       progress.printEvent(`${scenario.title} · ${measurement.system}`, measurement);
       return [measurement];
     } catch (error) {
@@ -284,24 +178,17 @@ async function runEvents(
     }
   };
 
-  const runs = events.flatMap((scenario) =>
-    (scenario.skipsPeer ? systems.slice(0, 1) : systems).map((system) => ({ scenario, system })),
-  );
-  const idle = runs.filter(({ scenario }) => scenario.isIdle);
-  const busy = runs.filter(({ scenario }) => !scenario.isIdle);
   const measurements: Measurement[] = [];
-
   try {
-    if (idle.length > 0) {
-      progress.beginStep("idle servers, all at the same time");
-      measurements.push(...(await Promise.all(idle.map(measure))).flat());
-      progress.advance(IDLE_SECONDS);
-    }
-
-    for (const run of busy) {
-      progress.beginStep(`${run.scenario.title} · ${run.system.name}`);
-      measurements.push(...(await measure(run)));
-      progress.advance(run.scenario.seconds);
+    for (const scenario of events) {
+      const own = scenario.skipsPeer ? systems.slice(0, 1) : systems;
+      if (scenario.isIdle) {
+        const all = await Promise.all(own.map((system) => measure(scenario, system)));
+        measurements.push(...all.flat());
+      } else {
+        for (const system of own) measurements.push(...(await measure(scenario, system)));
+      }
+      progress.advance(estimateSeconds([scenario], systems.length, options));
     }
   } finally {
     seeds.remove();

@@ -16,8 +16,9 @@ import { resultFile } from "./paths.ts";
 import { Progress } from "./report/progress.ts";
 import { resultTables } from "./report/table.ts";
 import { type LoadMeasurement, thisMachine } from "./results.ts";
-import { generatorNote, WARM_UP_MS } from "./run.ts";
+import { generatorNote } from "./run.ts";
 import { type LoadScenario, readHeavy } from "./scenarios.ts";
+import { RAMP_MS } from "./steady-load.ts";
 
 /** The name of the measured system in tables and results. */
 const NAME = "ensemble";
@@ -67,11 +68,7 @@ export async function measureRunning(
     `\n${resultTables(scenarios, [NAME], measurements)}\n\n${generatorNote(measurements, NAME)}`,
   );
   const systems = [{ name: NAME, title: `${connectString}, loaded from the machine above` }];
-  await writeResult(
-    out,
-    { date, machine: thisMachine(), systems, measurements, goals: [] },
-    scenarios,
-  );
+  await writeResult(out, { date, machine: thisMachine(), systems, measurements }, scenarios);
   return measurements.length < runs.length ? 1 : 0;
 }
 
@@ -137,7 +134,7 @@ async function measureOnce(
     sessions,
     outstanding,
     ratePerSecond,
-    warmUpMs: WARM_UP_MS,
+    warmUpMs: RAMP_MS,
     windowMs: seconds * 1000,
     work: { ...work, root: chroot + root },
   });

@@ -6,7 +6,7 @@ import { inUnit } from "../report/table.ts";
 import { thisMachine } from "../results.ts";
 import type { System } from "../systems/system.ts";
 import { figuresOf, GROUPS, type Observed } from "./figures.ts";
-import { observe, type PassOptions } from "./pass.ts";
+import { type PassOptions, passesOf } from "./pass.ts";
 
 const PASSES = 3;
 
@@ -17,9 +17,11 @@ export async function measureAlone(
   out: string,
 ): Promise<string> {
   const passes: Observed[] = [];
-  while (passes.length < PASSES) {
-    process.stderr.write(`pass ${passes.length + 1} of ${PASSES}\n`);
-    passes.push(...(await observe([system], options)));
+  process.stderr.write("starting the servers, and a warm-up\n");
+  for await (const { observed } of passesOf([system], options)) {
+    passes.push(...observed);
+    process.stderr.write(`pass ${passes.length} of ${PASSES} is done\n`);
+    if (passes.length === PASSES) break;
   }
 
   const figures = figuresOf(options.loads).map(({ name, group, unit, read }) => ({

@@ -8,7 +8,7 @@ import { FIGURES } from "./figures.ts";
 /** A throughput that is lower than the reference's, with an interval of 3 points to each side. */
 function slower(change: number): Change {
   const values = { now: 1 + change, before: 1, change, low: change - 0.03, high: change + 0.03 };
-  const judged = { verdict: "worse", doubt: null, ratios: [] } as const;
+  const judged = { verdict: "worse", doubt: null, maxLoss: null, ratios: [] } as const;
   return { name: "reads", group: "Throughput", unit: "/s", ...values, ...judged };
 }
 

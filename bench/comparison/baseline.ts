@@ -16,7 +16,7 @@ export function unexplained(
   const accepted = earlier.findLast(({ reason }) => reason !== undefined)?.changes ?? [];
 
   return changes.filter(({ name, unit, verdict, low, high }) => {
-    if (verdict === "unchanged") return false;
+    if (verdict === "not-worse") return false;
 
     const then = accepted.find((figure) => figure.name === name)?.change ?? 0;
     return unit === "/s" ? high < Math.min(0, then) : low > Math.max(0, then);

@@ -35,7 +35,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   if (isBusy(freeShare)) {
     announce(
       `This machine is too busy: ${describeLoad(freeShare)}. If it stays so, the bench ` +
-        'can still find a large slowdown, but will not call the speed "unchanged".',
+        'can still find a large slowdown, but will never say "not slower".',
     );
   }
 

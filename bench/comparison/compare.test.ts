@@ -6,7 +6,7 @@
 import { describe, expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
 import type { Change } from "../results.ts";
-import { changesOf, mayEndEarly } from "./compare.ts";
+import { changesOf, mayEndEarly, maySkipLoad } from "./compare.ts";
 import { comparisonPage } from "./comparison-page.tsx";
 import { figuresOf, type Observed, P99 } from "./figures.ts";
 import { HEADLINE_LOADS, type LoadName } from "./loads.ts";
@@ -15,8 +15,8 @@ import { conclusionOf, exitCodeOf, headlinesOf, resultText } from "./report.ts";
 
 const FIGURES = figuresOf(HEADLINE_LOADS);
 
-/** So many passes fit into five minutes on two cores. */
-const MAX_PASSES = 9;
+/** About the seconds that a comparison has after its warm-up, and that a pass takes of them. */
+const SECONDS = { total: 250, eachPass: 2.5, eachLoad: 4.5 };
 
 interface World {
   /** The standard deviation of a pass's ratio. The p99 and the long turn vary more. */
@@ -44,7 +44,7 @@ function simulate(seed: number, world: World): Change[] {
     return Math.exp((normal * deviation * (random.below(50) === 0 ? 3 : 1)) / Math.SQRT2);
   };
 
-  const observe = (slower: NonNullable<World["slowdown"]>): Observed => {
+  const observe = (slower: NonNullable<World["slowdown"]>, loads: LoadName[]): Observed => {
     const turnsOf = (load: LoadName) => {
       const time = (slower[load] ?? 1) * factor(load === "sustained" ? 2.5 * noise : noise);
       const p99 = 4000 * (slower[load] ?? 1) * factor(3 * noise);
@@ -52,14 +52,16 @@ function simulate(seed: number, world: World): Change[] {
       return [{ seconds: time, requests: 1000, serverCpu: factor(noise), ...latency }];
     };
     return {
-      turns: Object.fromEntries(HEADLINE_LOADS.map((load) => [load, turnsOf(load)])),
+      turns: Object.fromEntries(loads.map((load) => [load, turnsOf(load)])),
       start: { cpuMs: 400 * factor(noise), bytes: 7e7 * factor(0.01) },
     };
   };
 
   const passes: Pass[] = [];
-  while (passes.length < MAX_PASSES && !mayEndEarly(passes, FIGURES)) {
-    passes.push({ now: observe(slowdown), before: observe({}), freeShare });
+  for (let seconds = 0; seconds < SECONDS.total && !mayEndEarly(passes, FIGURES); ) {
+    const loads = HEADLINE_LOADS.filter((load) => !maySkipLoad(load, passes, FIGURES));
+    passes.push({ now: observe(slowdown, loads), before: observe({}, loads), freeShare });
+    seconds += SECONDS.eachPass + loads.length * SECONDS.eachLoad;
   }
   return changesOf(passes, FIGURES);
 }
@@ -77,10 +79,10 @@ describe("an unchanged tree", () => {
     expect(shareOfRuns({ noise }, fails)).toBeLessThan(1 / 50);
   });
 
-  test("is usually called unchanged in all three headlines", () => {
-    const isUnchanged = (changes: Change[]) =>
-      headings(changes).every((heading) => heading.endsWith("unchanged"));
-    expect(shareOfRuns({}, isUnchanged)).toBeGreaterThan(0.8);
+  test("is called not slower in all three headlines, in nine of ten runs", () => {
+    const isDecided = (changes: Change[]) =>
+      headings(changes).every((heading) => heading.endsWith("not slower"));
+    expect(shareOfRuns({}, isDecided)).toBeGreaterThan(0.9);
   });
 });
 
@@ -98,13 +100,13 @@ describe.for([
     expect(shareOfRuns({ slowdown }, has("SLOWER"))).toBeGreaterThan(0.98);
   });
 
-  test("is hardly ever called unchanged, even with three times the noise", () => {
-    expect(shareOfRuns({ slowdown, noise: 3 * QUIET }, has("unchanged"))).toBeLessThan(0.01);
+  test("is hardly ever called not slower, even with three times the noise", () => {
+    expect(shareOfRuns({ slowdown, noise: 3 * QUIET }, has("not slower"))).toBeLessThan(0.01);
   });
 });
 
 describe("an undecided figure says why", () => {
-  test("on a busy machine no headline is unchanged", () => {
+  test("on a busy machine no headline gets a verdict or a bound", () => {
     const changes = simulate(1, { freeShare: 0.6, noise: 0.001 });
     expect(headings(changes)).toEqual([
       "Throughput: UNDECIDED",
@@ -114,11 +116,24 @@ describe("an undecided figure says why", () => {
     expect(resultText(changes)).toContain("other programs take 40 % of the CPU time");
   });
 
+  test("it says what is known: the worse end of its interval", () => {
+    const observed = (requests: number): Observed => ({
+      turns: { reads: [{ seconds: 1, requests, serverCpu: 1, p50: 1, p99: 1, lateP99: 0 }] },
+      start: { cpuMs: 1, bytes: 1 },
+    });
+    const before = observed(100);
+    const passes = [90, 95, 100, 105].map((now) => ({ now: observed(now), before, freeShare: 1 }));
+
+    const changes = changesOf(passes, figuresOf(["reads"]));
+    expect(changes[0]?.low).toBeCloseTo(-0.124, 3);
+    expect(headings(changes)).toEqual(["Throughput: UNDECIDED, at most 13 % slower"]);
+  });
+
   test("a busy machine still shows a slowdown", () => {
     expect(fails(simulate(1, { freeShare: 0.6, slowdown: { reads: 2 } }))).toBe(true);
   });
 
-  test("a p99 that is the machine's own queue is not unchanged", () => {
+  test("a p99 that is the machine's own queue is undecided", () => {
     const conclusion = conclusionOf(simulate(1, { lateP99: 20_000, noise: 0.001 }));
     expect(conclusion[1]).toMatch(
       /^UNDECIDED: latency, p99\. This p99 mostly measures the machine/,
@@ -163,7 +178,7 @@ test("the page has the headlines, all figures, and the history with its reasons"
     { reference: "0123456789", recorded: [{ ...commit, changes, reason: "a good reason" }] },
   );
 
-  expect(html).toMatch(/<header><h1[^>]*>Throughput: SLOWER.*Latency: unchanged.*Round trip: un/);
+  expect(html).toMatch(/<header><h1[^>]*>Throughput: SLOWER.*Latency: not slower.*Round trip: not/);
   for (const { name } of FIGURES) expect(html).toContain(name);
   for (const text of ["ratio to the reference", "0123456", "abcdef0", "a good reason"]) {
     expect(html).toContain(text);

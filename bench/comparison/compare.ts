@@ -7,9 +7,10 @@ import { median } from "../measurement.ts";
 import { Countdown } from "../report/progress.ts";
 import type { Change, Estimate } from "../results.ts";
 import { type Figure, figuresOf, isStalled, P99 } from "./figures.ts";
+import type { LoadName } from "./loads.ts";
 import { describeLoad, isBusy } from "./machine.ts";
-import { measurePass, type Pass, type PassOptions, type Sides } from "./pass.ts";
-import { estimateOf, verdictOf } from "./statistics.ts";
+import { type Pass, type PassOptions, passesOf, type Sides } from "./pass.ts";
+import { estimateOf, maxLossOf, verdictOf } from "./statistics.ts";
 
 /** A confidence interval needs two passes, even if they take longer than the time limit. */
 const MIN_PASSES = 2;
@@ -17,13 +18,16 @@ const MIN_PASSES = 2;
 /** A few passes can agree by chance, so a comparison with time left does not end before these. */
 const MIN_PASSES_TO_END_EARLY = 4;
 
+/** After these passes, the rest of the time goes to the loads that are still undecided. */
+const PASSES_WITH_ALL_LOADS = 6;
+
 /** With the time that npm and the compiler need, a comparison takes at most about five minutes. */
 export const MINUTES = 4.75;
 
 export interface CompareOptions extends PassOptions {
   readonly minutes: number;
 
-  /** Whether the comparison may end early; default: if it has decided all that it can. */
+  /** Whether the comparison may end although some figures are undecided. */
   readonly isEnough?: (changes: readonly Change[]) => boolean;
 }
 
@@ -36,20 +40,26 @@ export interface Compared {
 
 /** Shows its progress on standard error. */
 export async function compare(sides: Sides, options: CompareOptions): Promise<Compared> {
-  const { minutes, loads, isEnough = isSpeedDecided } = options;
+  const { minutes, loads, isEnough } = options;
   const figures = figuresOf(loads);
   const passes: Pass[] = [];
   using countdown = new Countdown(minutes * 60_000);
 
-  for (let passMs = 0; ; ) {
+  countdown.beginStep("starting the servers, a warm-up, and pass 1");
+  let startedMs = performance.now();
+
+  const maySkip = (load: LoadName) => maySkipLoad(load, passes, figures);
+  const series = passesOf([sides.now, sides.before], { ...options, maySkip });
+  for await (const { observed, freeShare } of series) {
+    passes.push({ now: observed[0]!, before: observed[1]!, freeShare });
+
+    const passMs = performance.now() - startedMs;
     const hasTime = performance.now() + passMs <= countdown.endMs;
     if (passes.length >= MIN_PASSES && !hasTime) break;
     if (mayEndEarly(passes, figures, isEnough)) break;
 
     countdown.beginStep(`pass ${passes.length + 1}${undecidedText(passes, figures)}`);
-    const startedMs = performance.now();
-    passes.push(await measurePass(sides, passes.length, options));
-    passMs = performance.now() - startedMs;
+    startedMs = performance.now();
   }
 
   return { changes: changesOf(passes, figures), freeShare: freeShareOf(passes) };
@@ -58,9 +68,27 @@ export async function compare(sides: Sides, options: CompareOptions): Promise<Co
 export function mayEndEarly(
   passes: readonly Pass[],
   figures: readonly Figure[],
-  isEnough: (changes: readonly Change[]) => boolean = isSpeedDecided,
+  isEnough: (changes: readonly Change[]) => boolean = () => false,
 ): boolean {
-  return passes.length >= MIN_PASSES_TO_END_EARLY && isEnough(changesOf(passes, figures));
+  if (passes.length < MIN_PASSES_TO_END_EARLY) return false;
+
+  const changes = changesOf(passes, figures);
+  return isSpeedDecided(changes) || isEnough(changes);
+}
+
+export function maySkipLoad(
+  load: LoadName,
+  passes: readonly Pass[],
+  figures: readonly Figure[],
+): boolean {
+  if (passes.length < PASSES_WITH_ALL_LOADS) return false;
+
+  // A load that looks worse goes on, so that a false alarm can still be taken back.
+  const own = changesOf(
+    passes,
+    figures.filter((figure) => figure.load === load),
+  );
+  return isSpeedDecided(own) && own.every(({ verdict }) => verdict !== "worse");
 }
 
 /** The costs are measured along with the speed, and get no time of their own. */
@@ -84,9 +112,10 @@ function freeShareOf(passes: readonly Pass[]): number {
 }
 
 /** Judges each figure by at least two passes. */
-export function changesOf(passes: readonly Pass[], figures: readonly Figure[]): Change[] {
+export function changesOf(all: readonly Pass[], figures: readonly Figure[]): Change[] {
   return figures.map((figure) => {
-    const { name, group, unit, read } = figure;
+    const { name, group, unit, load, read } = figure;
+    const passes = all.filter(({ now }) => load === null || now.turns[load] !== undefined);
     const ratios = passes.map(({ now, before }) => read(now) / read(before));
     const estimate = estimateOf(ratios);
 
@@ -103,18 +132,21 @@ function judge(
   estimate: Estimate,
   figure: Figure,
   passes: readonly Pass[],
-): Pick<Change, "verdict" | "doubt"> {
+): Pick<Change, "verdict" | "doubt" | "maxLoss"> {
   const verdict = verdictOf(estimate, figure);
-  if (verdict === "worse" || verdict === "better") return { verdict, doubt: null };
+  const maxLoss = maxLossOf(estimate, figure.unit);
+  if (verdict === "worse" || verdict === "better") return { verdict, doubt: null, maxLoss };
 
   const hidden = whatHidesChange(figure, passes);
-  if (hidden !== null) return { verdict: "undecided", doubt: hidden };
+  if (hidden !== null) return { verdict: "undecided", doubt: hidden, maxLoss: null };
 
-  if (verdict === "unchanged") return { verdict, doubt: null };
+  if (verdict === "not-worse") return { verdict, doubt: null, maxLoss };
 
-  const advice = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
   const why = whyTooWide(estimate, figure, passes.length);
-  return { verdict, doubt: `${why} ${advice} may decide it.` };
+  const remedy = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
+  const advice =
+    figure.group === "Costs" ? "The bench does not wait for costs." : `${remedy} may decide it.`;
+  return { verdict, doubt: `${why} ${advice}`, maxLoss };
 }
 
 /** Why this run could have missed a change of the figure; null if there is no such reason. */
@@ -147,7 +179,7 @@ function whyTooWide({ low, high }: Estimate, { tolerance }: Figure, passes: numb
   const limit = `${tolerance * 100} %`;
   const hasMoved = low > 0 || high < 0;
   return hasMoved
-    ? "It has probably changed, but the measurement is too imprecise: the change may be " +
+    ? "It is probably worse, but the measurement is too imprecise: the loss may be " +
         `below ${tolerance * 50} % or above ${limit}.`
-    : `The ${passes} passes differ too much to rule out a change of ${limit}.`;
+    : `The ${passes} passes differ too much to rule out a loss of ${limit}.`;
 }

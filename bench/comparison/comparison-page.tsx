@@ -18,7 +18,7 @@ const MAX_EXTENT = 1;
 const COLOURS: Readonly<Record<Verdict, string>> = {
   worse: "var(--bad)",
   better: "var(--good)",
-  unchanged: "var(--blue)",
+  "not-worse": "var(--blue)",
   undecided: "var(--soft)",
 };
 

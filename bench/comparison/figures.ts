@@ -12,7 +12,7 @@ import { FIXED_RATE, LOADS, type LoadName } from "./loads.ts";
 export interface Observed {
   readonly turns: Partial<Record<LoadName, readonly Turn[]>>;
 
-  /** The mean of the servers, at the moment when the ensemble first served. */
+  /** What a new standalone server has used when it first serves. */
   readonly start: { readonly cpuMs: number; readonly bytes: number };
 }
 
@@ -45,11 +45,8 @@ export interface Figure {
   /** The load that it is measured under; null if it needs none. */
   readonly load: LoadName | null;
 
-  /** "Unchanged" means that a change of this share is ruled out. */
+  /** "Not slower" means that a loss of this share is ruled out. */
   readonly tolerance: number;
-
-  /** Set for the noisy figures: "unchanged" rules out a worsening, but no improvement. */
-  readonly isOneSided?: true;
 
   readonly read: (observed: Observed) => number;
 }
@@ -106,7 +103,6 @@ function atStart(name: string, unit: Unit, key: keyof Observed["start"]): Figure
 export const P99: Figure = {
   ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, meanP99),
   tolerance: TOLERANCE_OF_P99,
-  isOneSided: true,
 };
 
 export const FIGURES: readonly Figure[] = [
@@ -114,7 +110,6 @@ export const FIGURES: readonly Figure[] = [
   {
     ...capacity("sustained", "Throughput", "throughput, sustained"),
     tolerance: TOLERANCE_OF_SUSTAINED,
-    isOneSided: true,
   },
   capacity("reads", "Throughput", "throughput, reads only"),
 

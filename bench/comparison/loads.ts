@@ -31,12 +31,19 @@ export const LOADS = {
   // ensemble is frozen. So it shows only in a long turn, which is less precise.
   sustained: { ...SATURATING, rounds: 1, turnMs: 2500 },
 
-  reads: { ...SATURATING, work: { ...READ_HEAVY, readPercent: 100 }, turnMs: 50 },
-  latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 28 },
+  reads: { ...SATURATING, work: { ...READ_HEAVY, readPercent: 100 }, rounds: 20, turnMs: 50 },
+  latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 24 },
 
   // A saturated server has other work while it waits for a timer, its disk or a peer. So waiting
   // shows only with few clients: here one on each follower, with one request at a time.
-  "round-trip": { ...SATURATING, sessions: 2, outstanding: 1, turnMs: 50, sparesLeader: true },
+  "round-trip": {
+    ...SATURATING,
+    sessions: 2,
+    outstanding: 1,
+    rounds: 48,
+    turnMs: 40,
+    sparesLeader: true,
+  },
 
   getChildren: other("list", 2),
   setData: other("mix", 10),

@@ -1,14 +1,14 @@
 /**
- * One pass of a comparison. It starts three new servers of each revision, lets the two ensembles
- * take turns under the loads (load/jobs/turns.ts), and stops them.
+ * The passes of a comparison. Each revision has three servers, and in each pass the two ensembles
+ * take turns under all loads (load/jobs/turns.ts).
  */
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { Launcher } from "../../harness/processes/launch.ts";
 import type { Target } from "../load/jobs/job.ts";
 import { SESSION_TIMEOUT_MS } from "../load/load-session.ts";
-import { residentBytes, totalCpuSeconds } from "../load/process-usage.ts";
-import { runLoad } from "../load/run-load.ts";
-import { type System, startSystem } from "../systems/system.ts";
+import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
+import { LoadGenerator, runLoad } from "../load/run-load.ts";
+import { purgeOldFiles, type System, startSystem } from "../systems/system.ts";
 import type { Observed } from "./figures.ts";
 import { BYSTANDERS, LOADS, type LoadName, SERVERS, UNREAD_NODES } from "./loads.ts";
 import { measureFreeShare } from "./machine.ts";
@@ -29,10 +29,13 @@ export interface PassOptions {
 
   /** The directory for the servers' data; null for the default. */
   readonly dataDir: string | null;
+
+  /** Whether the next pass can do without this load; default: never. */
+  readonly maySkip?: (load: LoadName) => boolean;
 }
 
 const SETTINGS = [
-  // With the default, a pass on a slow machine would end before the first snapshot.
+  // With the default, a pass on a slow machine could end without a snapshot.
   "snapCount=30000",
 
   // The sessions of one load are silent for as long as the other loads run.
@@ -40,59 +43,68 @@ const SETTINGS = [
 ];
 
 /**
- * Takes about 30 s with the usual loads.
- * @param number counts the passes; it decides which revision starts first
+ * Measures one or two systems, pass after pass, until the caller leaves its loop. With the usual
+ * loads, a pass takes about 12 s for each system.
  * @throws Error if servers do not start, or refuse requests
  */
-export async function measurePass(
-  sides: Sides,
-  number: number,
-  options: PassOptions,
-): Promise<Pass> {
-  const freeShare = await measureFreeShare();
-
-  const inOrder = <T>(both: readonly T[]) => (number % 2 === 0 ? both : both.toReversed());
-  const [now, before] = inOrder(await observe(inOrder([sides.now, sides.before]), options));
-  return { now: now!, before: before!, freeShare };
+export async function* passesOf(systems: readonly System[], options: PassOptions) {
+  for (;;) yield* passesUntilElection(systems, options);
 }
 
-/** Starts an ensemble of each of one or two systems, and measures them in turns. */
-export async function observe(
-  systems: readonly System[],
-  { loads, dataDir }: PassOptions,
-): Promise<Observed[]> {
-  const started = await Promise.all(systems.map((system) => start(system, dataDir)));
+/**
+ * All passes use the same servers, because new ones vary twice as much while V8 compiles them. Only
+ * an election ends this: the sessions that were meant for followers could then be on a leader.
+ */
+async function* passesUntilElection(systems: readonly System[], options: PassOptions) {
+  const { loads, dataDir, maySkip } = options;
+  const ensembles = await Promise.all(systems.map((system) => start(system, SERVERS, dataDir)));
 
   // If anything fails before this point, the servers are killed when this process exits.
-  await using _first = started[0]?.ensemble;
-  await using _second = started[1]?.ensemble;
+  await using _first = ensembles[0];
+  await using _second = ensembles[1];
 
-  const targets = await Promise.all(started.map(({ ensemble }) => prepare(ensemble, loads)));
-  const outcome = await runLoad({
+  const leaders = await leadersOf(ensembles);
+  await using generator = new LoadGenerator({
     kind: "turns",
-    targets,
+    targets: await Promise.all(ensembles.map((ensemble) => prepare(ensemble, loads))),
     loads: loads.map((name) => LOADS[name]),
     bystanders: BYSTANDERS,
   });
 
-  return started.map(({ usage }, side): Observed => {
-    const counted = loads.map((name, at) => [name, outcome[at]![side]]);
-    return { start: usage, turns: Object.fromEntries(counted) };
-  });
+  // This pass only warms the servers up.
+  await generator.run();
+
+  do {
+    for (const ensemble of ensembles) await purgeOldFiles(ensemble);
+    const starts = await Promise.all(systems.map((system) => measureStart(system, dataDir)));
+    const freeShare = await measureFreeShare();
+
+    const skipped = loads.flatMap((name, at) => (maySkip?.(name) ? at : []));
+    const outcome = await generator.run({}, { skipped });
+    const observed = starts.map((start, side): Observed => {
+      const turns = loads.map((name, at) => [name, outcome[at]![side]]);
+      return { start, turns: Object.fromEntries(turns) };
+    });
+    yield { observed, freeShare };
+  } while ((await leadersOf(ensembles)) === leaders);
 }
 
-/** Starts an ensemble, and reads what its average server has needed for that. */
-async function start(system: System, dataDir: string | null) {
+async function leadersOf(ensembles: readonly Ensemble[]): Promise<string> {
+  const leaders = await Promise.all(ensembles.map((ensemble) => ensemble.leader()));
+  return leaders.map(({ id }) => id).join();
+}
+
+function start(system: System, servers: number, dataDir: string | null): Promise<Ensemble> {
   // With an IPC channel, a server ends when this process does, even if that is killed.
   const launcher: Launcher = (configFile) => ({ ...system.launcher(configFile), ipc: true });
 
-  const options = { servers: SERVERS, settings: SETTINGS, parentDir: dataDir };
-  const ensemble = await startSystem({ ...system, launcher }, options);
-  const { pids } = ensemble;
+  return startSystem({ ...system, launcher }, { servers, settings: SETTINGS, parentDir: dataDir });
+}
 
-  const cpuMs = (totalCpuSeconds(pids) * 1000) / SERVERS;
-  const bytes = pids.reduce((total, pid) => total + residentBytes(pid), 0) / SERVERS;
-  return { ensemble, usage: { cpuMs, bytes } };
+async function measureStart(system: System, dataDir: string | null): Promise<Observed["start"]> {
+  await using standalone = await start(system, 1, dataDir);
+  const { pid } = standalone.server(1);
+  return { cpuMs: cpuSeconds(pid) * 1000, bytes: residentBytes(pid) };
 }
 
 /** Creates the znodes, and returns what the load generator must know of the ensemble. */

@@ -14,12 +14,11 @@ export const HEAD = ["", "now", "before", "change", "95 % confidence interval", 
 export const NOTES = [
   GROUPS.Costs,
   'The p99 is the mean of the p99 of short turns. "Sustained" is one long turn with 90 % reads.',
-  '"Unchanged" rules out a change of 10 %; for the p99 a rise of 25 %, and for "sustained" a ' +
-    "fall of 15 %.",
+  '"Not slower" rules out a loss of 10 %; for the p99 of 25 %, and for "sustained" of 15 %.',
 ];
 
 /** The verdict on a group is the first of these that one of its figures has. */
-const PRECEDENCE: readonly Verdict[] = ["worse", "undecided", "better", "unchanged"];
+const PRECEDENCE: readonly Verdict[] = ["worse", "undecided", "better", "not-worse"];
 
 export interface Headline {
   /** Such as "Throughput: SLOWER". */
@@ -35,7 +34,7 @@ export function headlinesOf(changes: readonly Change[]): Headline[] {
     const verdict = PRECEDENCE.find((wanted) => own.some((change) => change.verdict === wanted));
     if (verdict === undefined) return [];
 
-    return { heading: `${group}: ${wordFor(verdict, group)}`, verdict, meaning: GROUPS[group] };
+    return { heading: `${group}: ${wordsFor(verdict, own)}`, verdict, meaning: GROUPS[group] };
   });
 }
 
@@ -52,9 +51,9 @@ export function resultText(changes: readonly Change[]): string {
 
 /** One row of the table, in the order of `HEAD`. */
 export function cells(change: Change): string[] {
-  const { name, group, now, before, unit, verdict } = change;
+  const { name, now, before, unit, verdict } = change;
   const values = [inUnit(now, unit), inUnit(before, unit), percent(change.change)];
-  return [name, ...values, intervalText(change), wordFor(verdict, group)];
+  return [name, ...values, intervalText(change), wordsFor(verdict, [change])];
 }
 
 /** A sentence for each figure that is worse, and the reasons for the undecided ones. */
@@ -81,8 +80,15 @@ export function intervalText({ low, high }: Pick<Change, "low" | "high">): strin
   return `${percent(low)} to ${percent(high)}`;
 }
 
-function wordFor(verdict: Verdict, group: string): string {
-  if (verdict === "worse") return group === "Costs" ? "HIGHER" : "SLOWER";
-  if (verdict === "better") return group === "Costs" ? "LOWER" : "FASTER";
-  return verdict === "undecided" ? "UNDECIDED" : verdict;
+/** The verdict on one figure, or on all figures of a group. */
+function wordsFor(verdict: Verdict, changes: readonly Change[]): string {
+  const [worse, better] =
+    changes[0]?.group === "Costs" ? ["higher", "lower"] : ["slower", "faster"];
+  if (verdict === "worse") return worse.toUpperCase();
+  if (verdict === "better") return better.toUpperCase();
+  if (verdict === "not-worse") return `not ${worse}`;
+
+  const maxLoss = Math.max(...changes.map((change) => change.maxLoss ?? Number.NaN));
+  const isKnown = Number.isFinite(maxLoss);
+  return isKnown ? `UNDECIDED, at most ${Math.ceil(100 * maxLoss)} % ${worse}` : "UNDECIDED";
 }

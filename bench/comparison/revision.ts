@@ -56,7 +56,7 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
     rmSync(archive);
 
     providePackages(unfinished);
-    run(process.execPath, [join("bin", "build.js")], unfinished);
+    buildServer(unfinished);
     renameSync(unfinished, directory);
   } finally {
     rmSync(unfinished, { recursive: true, force: true });
@@ -73,6 +73,13 @@ export function hasWholeHistory(): boolean {
 /** Full hash of a revision; null if it does not exist here. */
 export function commitOf(revision: string): string | null {
   return git("rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`);
+}
+
+/** Leaves out the charts and the pages, unless the revision is too old to build single parts. */
+function buildServer(directory: string): void {
+  const script = join(directory, "bin", "build.js");
+  const hasParts = /^ +bundle: \{$/m.test(readFileSync(script, "utf8"));
+  run(process.execPath, [script, ...(hasParts ? ["bundle", "modules"] : [])], directory);
 }
 
 /** Links the packages of this checkout if they have the same versions, otherwise installs them. */

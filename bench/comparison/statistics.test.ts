@@ -22,8 +22,10 @@ test.for([
   [-0.2, -0.06, "µs", "better"],
   [0.06, 0.2, "/s", "better"],
   [0.06, 0.09, "µs", "worse"],
-  [-0.09, 0.09, "/s", "unchanged"],
-  [0.01, 0.04, "µs", "unchanged"],
+  [-0.09, 0.09, "/s", "not-worse"],
+  [0.01, 0.04, "µs", "not-worse"],
+  [-0.056, 0.145, "/s", "not-worse"],
+  [-0.3, 0.09, "µs", "not-worse"],
   [-0.11, 0.02, "/s", "undecided"],
   [0.04, 0.3, "µs", "undecided"],
   [Number.NaN, Number.NaN, "µs", "undecided"],
@@ -35,10 +37,4 @@ test.for([
 test("passes that contradict each other are undecided, although their mean is no change", () => {
   const estimate = estimateOf([1.2, 1.2, 1 / 1.2, 1 / 1.2]);
   expect(verdictOf(estimate, { tolerance: 0.1, unit: "µs" })).toBe("undecided");
-});
-
-test("a one-sided figure must rule out a loss, but not a gain", () => {
-  const figure = { tolerance: 0.1, unit: "/s", isOneSided: true } as const;
-  expect(verdictOf({ change: 0.05, low: -0.05, high: 0.15 }, figure)).toBe("unchanged");
-  expect(verdictOf({ change: -0.05, low: -0.15, high: 0.05 }, figure)).toBe("undecided");
 });

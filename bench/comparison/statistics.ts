@@ -1,12 +1,11 @@
 /**
  * Decides whether one revision is slower than the other.
  *
- * Each pass has servers of its own, and gives one ratio of the two revisions. These ratios are
- * independent, so their spread contains all noise: that of the machine, and that between two
- * processes of the same program. Every verdict follows from their confidence interval.
+ * Each pass gives one ratio of the two revisions. The spread of these ratios shows the noise of the
+ * machine, and every verdict follows from their confidence interval.
  */
 import { deviation, mean } from "d3-array";
-import type { Estimate, Verdict } from "../results.ts";
+import type { Estimate, Unit, Verdict } from "../results.ts";
 import type { Figure } from "./figures.ts";
 
 /** The 97.5 % quantiles of Student's t distribution, for 1 to 10 degrees of freedom. */
@@ -36,19 +35,23 @@ export function estimateOf(ratios: readonly number[]): Estimate {
 
 /**
  * A figure has changed if its whole interval lies beyond half of the tolerance. That margin keeps
- * false alarms rare, although many figures are judged again after each pass. It is unchanged if the
- * whole interval lies within the tolerance, which a one-sided figure has only on its worse side.
+ * false alarms rare, although many figures are judged again after each pass. It is not worse if the
+ * interval rules out a loss as large as the tolerance, whatever gain it leaves open.
  */
 export function verdictOf(
   { low, high }: Estimate,
-  { tolerance, unit, isOneSided }: Pick<Figure, "tolerance" | "unit" | "isOneSided">,
+  { tolerance, unit }: Pick<Figure, "tolerance" | "unit">,
 ): Verdict {
   const isMoreBetter = unit === "/s";
   if (low > tolerance / 2) return isMoreBetter ? "better" : "worse";
   if (high < -tolerance / 2) return isMoreBetter ? "worse" : "better";
 
-  const [loss, gain] = isMoreBetter ? [-low, high] : [high, -low];
-  return loss < tolerance && (gain < tolerance || isOneSided) ? "unchanged" : "undecided";
+  return maxLossOf({ low, high }, unit) < tolerance ? "not-worse" : "undecided";
+}
+
+/** The worse end of an interval: 0.13 means at most 13 % worse. */
+export function maxLossOf({ low, high }: Pick<Estimate, "low" | "high">, unit: Unit): number {
+  return unit === "/s" ? -low : high;
 }
 
 /** Formats a change with its sign: 0.05 is "+5.0 %". */

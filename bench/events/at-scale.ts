@@ -16,7 +16,6 @@ import {
   result,
   runBurst,
   smallWork,
-  snapshotsIn,
   warmUp,
   withEnsemble,
 } from "./event.ts";
@@ -25,24 +24,10 @@ import { restartMs } from "./starting.ts";
 const NODES = 3_000_000;
 
 /** Requests per second, a tenth of them writes. */
-const RATE = 50_000;
-
-const WINDOW_MS = 40_000;
-
-/** Apache's default. A snapshot is then due every 10 to 20 seconds. */
-const FREQUENT_SNAPSHOTS = "snapCount=100000";
+const GROWTH_RATE = 10_000;
+const JOIN_RATE = 33_000;
 
 const SESSIONS = { sessions: 60, outstanding: 1 };
-
-/**
- * Latency and CPU time at a fixed rate: on a small tree, a big one, and with frequent snapshots.
- */
-export const bigTree: Event = async (context) =>
-  result(context, [
-    ...(await openLoop(context, "1,000 znodes", 1000, [])),
-    ...(await openLoop(context, "3 million znodes", NODES, [])),
-    ...(await openLoop(context, `3 million, ${FREQUENT_SNAPSHOTS}`, NODES, [FREQUENT_SNAPSHOTS])),
-  ]);
 
 /** Runs `body` on servers that have this many znodes of 100 bytes. */
 async function withTree<T>(
@@ -57,45 +42,12 @@ async function withTree<T>(
   // ensemble, while the servers' logs wait for it.
   await execa("sync");
 
-  const system = context.system.withLargeHeap ?? context.system;
-  return withEnsemble(
-    { ...context, system },
-    { ...options, seed: (dataDir) => seed.into(dataDir) },
-    body,
-  );
-}
-
-/** Measures three servers with a tree of this size, at a rate that does not depend on replies. */
-function openLoop(
-  context: EventContext,
-  name: string,
-  nodes: number,
-  settings: string[],
-): Promise<Figure[]> {
-  return withTree(context, nodes, { servers: 3, settings }, async (ensemble) => {
-    const countSnapshots = () =>
-      ensemble.servers.flatMap(({ dataDir }) => snapshotsIn(dataDir)).length;
-    const snapshotsBefore = countSnapshots();
-
-    // The first, slower load only warms the servers up.
-    const shape = { ...SESSIONS, work: smallWork(90, nodes), ratePerSecond: RATE };
-    await runBurst(ensemble, { ...shape, windowMs: 4000, ratePerSecond: RATE / 5 });
-    const outcome = await runBurst(ensemble, { ...shape, warmUpMs: 4000, windowMs: WINDOW_MS });
-
-    const cpu = outcome.serverCpu.reduce((sum, seconds) => sum + seconds, 0);
-    return [
-      figure(`${name}: p99`, outcome.latency.percentiles.p99, "µs"),
-      figure(`${name}: answers, of ${RATE} requests/s`, outcome.operations / outcome.seconds, "/s"),
-      figure(`${name}: CPU per request`, (cpu / outcome.operations) * 1e6, "µs"),
-      figure(`${name}: snapshots completed`, countSnapshots() - snapshotsBefore, ""),
-    ];
-  });
+  return withEnsemble(context, { ...options, seed: (dataDir) => seed.into(dataDir) }, body);
 }
 
 /**
  * How long a follower needs to rejoin an ensemble with a big tree, and how much that delays the
- * clients of the other two servers. Each of those has the same load as in `bigTree`. Apache
- * ZooKeeper needs more than the usual initLimit.
+ * clients of the other two servers.
  */
 export const followerJoins: Event = (context) =>
   withTree(context, NODES, { servers: 3, settings: ["initLimit=100"] }, async (ensemble) => {
@@ -104,7 +56,7 @@ export const followerJoins: Event = (context) =>
     const load = {
       ...SESSIONS,
       work: smallWork(90, NODES),
-      ratePerSecond: Math.round((RATE * 2) / 3),
+      ratePerSecond: JOIN_RATE,
       on: others,
       warmUpMs: 4000,
     };
@@ -154,7 +106,7 @@ export const growth: Event = async (context) => {
       const load = {
         ...SESSIONS,
         work: smallWork(90, nodes),
-        ratePerSecond: RATE / 5,
+        ratePerSecond: GROWTH_RATE,
         warmUpMs: 3000,
         windowMs: 6000,
       };

@@ -1,17 +1,15 @@
 /**
- * What the bench's events share. An event is a scenario other than a steady load, such as a start,
- * a failover or a storm of connections. It starts its own servers, and returns figures: named
+ * What the bench's events share. An event is a scenario other than a steady load, such as a start
+ * or a failover. It starts its own servers, and returns figures: named
  * numbers with a unit.
  */
 
-import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { readFileSync } from "node:fs";
 import type { Ensemble, EnsembleOptions } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { LoadOutcome } from "../load/jobs/job.ts";
 import type { Work } from "../load/requests.ts";
 import { runLoad } from "../load/run-load.ts";
-import { watchStalls } from "../probe/probe-client.ts";
 import type { EventMeasurement, Figure, Unit } from "../results.ts";
 import type { EventScenario } from "../scenarios.ts";
 import { type System, startSystem, stopSystem } from "../systems/system.ts";
@@ -91,7 +89,6 @@ export interface Burst {
   readonly during?: () => Promise<void>;
 }
 
-/** Runs the load, and has the servers' probes watch for stalls from the start of its window. */
 export function runBurst(
   ensemble: Ensemble,
   {
@@ -120,11 +117,11 @@ export function runBurst(
       warmUpMs,
       ratePerSecond: ratePerSecond ?? null,
     },
-    { opens: () => watchStalls(ensemble), during },
+    { during },
   );
 }
 
-/** Creates the znodes, and gives a JVM time to compile the code that will be measured. */
+/** Creates the znodes, and gives V8 time to compile the code that will be measured. */
 export async function warmUp(ensemble: Ensemble, work: Work, windowMs: number): Promise<void> {
   await runLoad({ kind: "prepare", ports: ensemble.ports, work });
   await runBurst(ensemble, { work, sessions: 30, outstanding: 10, windowMs });
@@ -140,11 +137,4 @@ export function fileLimit(): number {
   const limits = readFileSync("/proc/self/limits", "latin1");
   const hardLimit = /^Max open files\s+\d+\s+(\d+|unlimited)/m.exec(limits)?.[1] ?? "unlimited";
   return hardLimit === "unlimited" ? Number.POSITIVE_INFINITY : Number(hardLimit);
-}
-
-/** The names of the snapshot files of a server. */
-export function snapshotsIn(dataDir: string): string[] {
-  return readdirSync(join(dataDir, "version-2")).filter((name) =>
-    /^snapshot\.[0-9a-f]+$/.test(name),
-  );
 }

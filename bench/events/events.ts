@@ -12,16 +12,14 @@ import type { LoadOutcome } from "../load/jobs/job.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
 import { bareSocket } from "../systems/system.ts";
-import { bigTree, followerJoins, growth, manyWatches } from "./at-scale.ts";
+import { followerJoins, growth, manyWatches } from "./at-scale.ts";
 import type { Event, Seed } from "./event.ts";
 import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
-import { idleServers, idleSessions, idleTree } from "./idle-cpu.ts";
-import { fanOut, idle, storm, watches } from "./many-sessions.ts";
+import { idleServers } from "./idle-cpu.ts";
+import { idle } from "./many-sessions.ts";
 import { observers } from "./observers.ts";
-import { largeTree, recovery, snapshot, start } from "./starting.ts";
-import { rollingRestart, survivingWriters } from "./surviving-writers.ts";
-import { watched } from "./watched.ts";
+import { largeTree, memory, recovery, start } from "./starting.ts";
 
 const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
 
@@ -61,24 +59,15 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   "bare-socket": bareSocketLoop,
   start,
   recovery,
-  snapshot,
+  memory,
+  "idle-servers": idleServers,
+  failover,
   "large-tree": largeTree,
-  "big-tree": bigTree,
   join: followerJoins,
   growth,
   "many-watches": manyWatches,
   observers,
-  storm,
   idle,
-  "idle-servers": idleServers,
-  "idle-sessions": idleSessions,
-  "idle-tree": idleTree,
-  "fan-out": fanOut,
-  watches,
-  failover,
-  "surviving-writers": survivingWriters,
-  "rolling-restart": rollingRestart,
-  watched,
 };
 
 const SEEDER = fileURLToPath(new URL("./seed.js", import.meta.url));

@@ -1,36 +1,20 @@
 /**
  * The bench's scenario `failover`: the leader of three servers is killed with kill -9 while 60
  * sessions write. It measures how long no write is acknowledged, and when every session is served
- * again.
+ * again. There is only one kill, because a restarted server would be cold in the next.
  */
 
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
-import { sleep } from "../../harness/processes/until.ts";
 import { runLoad } from "../load/run-load.ts";
-import { median } from "../measurement.ts";
 import type { EventMeasurement, Timeline } from "../results.ts";
-import { START_TIMEOUT_MS } from "../systems/system.ts";
-import {
-  type Event,
-  type EventContext,
-  figure,
-  result,
-  smallWork,
-  warmUp,
-  withEnsemble,
-} from "./event.ts";
+import { mixed, ONE_AT_A_TIME } from "../scenarios.ts";
+import { SteadyLoad } from "../steady-load.ts";
+import { type Event, type EventContext, figure, result, withEnsemble } from "./event.ts";
 
 const SESSIONS = 60;
-const KILLS = 3;
-const WARM_MS = 2500;
 
 /** The time after a kill that is measured. */
 const WATCH_MS = 4000;
-
-/**
- * Time in ms between kills, so that the restarted server has caught up and votes like the others.
- */
-const BETWEEN_MS = 1000;
 
 /** The plotted timeline has buckets of this length, and begins this long before the kill. */
 const BUCKET_MS = 20;
@@ -51,35 +35,30 @@ interface Outage {
 }
 
 export const failover: Event = (context) =>
-  withEnsemble(context, { servers: 3 }, (ensemble) => killLeaders(context, ensemble));
+  withEnsemble(context, { servers: 3 }, (ensemble) => measureOutage(context, ensemble));
 
-async function killLeaders(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
-  await warmUp(ensemble, smallWork(50), WARM_MS);
+async function measureOutage(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
+  await warmUp(context, ensemble);
 
-  const outages: Outage[] = [];
-  for (let i = 0; i < KILLS; i++) outages.push(await killLeader(ensemble));
-
-  // The page plots the kill with the median outage.
-  const firstWritesMs = outages.map(({ firstWriteMs }) => firstWriteMs);
-  const medianMs = median(firstWritesMs);
-  const typical = outages.find(({ firstWriteMs }) => firstWriteMs === medianMs) ?? outages[0];
-
-  return {
-    ...result(context, [
-      figure("next acknowledged write", medianMs, "ms"),
-      figure("slowest of the kills", Math.max(...firstWritesMs), "ms"),
-      figure("all sessions served", median(outages.map(({ allServedMs }) => allServedMs)), "ms"),
-      figure(
-        `sessions not served within ${WATCH_MS / 1000} s`,
-        Math.max(...outages.map(({ unserved }) => unserved)),
-        "",
-      ),
-    ]),
-    ...(typical === undefined ? {} : { timeline: typical.timeline }),
-  };
+  const { firstWriteMs, allServedMs, unserved, timeline } = await killLeader(ensemble);
+  const figures = [
+    figure("next acknowledged write", firstWriteMs, "ms"),
+    figure("all sessions served", allServedMs, "ms"),
+    figure(`sessions not served within ${WATCH_MS / 1000} s`, unserved, ""),
+  ];
+  return { ...result(context, figures), timeline };
 }
 
-/** Kills the leader under load, and restarts it afterwards. */
+async function warmUp({ system }: EventContext, ensemble: Ensemble): Promise<void> {
+  const writes = mixed(3, ONE_AT_A_TIME, 0);
+  await using load = await SteadyLoad.open({ system, ensemble }, writes, {
+    seconds: 2,
+    tls: false,
+  });
+  while (load.needsWarming) await load.warm();
+}
+
+/** Kills the leader under load. */
 async function killLeader(ensemble: Ensemble): Promise<Outage> {
   const { ports } = ensemble;
   const leader = await ensemble.leader(0);
@@ -87,11 +66,6 @@ async function killLeader(ensemble: Ensemble): Promise<Outage> {
     { kind: "failover", ports, sessions: SESSIONS, watchMs: WATCH_MS },
     { opens: () => void leader.kill() },
   );
-
-  await leader.ended;
-  leader.start();
-  await Promise.all(ensemble.servers.map((server) => server.serves(START_TIMEOUT_MS)));
-  await sleep(BETWEEN_MS);
 
   const served = outcome.servedMs.filter((ms) => ms !== null);
   return {

@@ -1,27 +1,24 @@
 /**
  * The bench's scenarios about one server and the size of its tree: the start of an empty server and
- * of one with a million znodes, a snapshot while serving, and reads of a large and a small tree. A
+ * of one with a million znodes, its memory, and reads of a large and a small tree. A
  * seed is a prepared snapshot from which a server starts.
  */
 
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
-import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { sleep, until } from "../../harness/processes/until.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
-import { stallsOf } from "../probe/probe-client.ts";
-import type { EventMeasurement } from "../results.ts";
+import type { Figure } from "../results.ts";
+import { ONE_AT_A_TIME } from "../scenarios.ts";
 import { START_TIMEOUT_MS } from "../systems/system.ts";
 import {
   type Event,
-  type EventContext,
   figure,
   result,
   runBurst,
   smallWork,
-  snapshotsIn,
   unprobed,
   warmUp,
   withEnsemble,
@@ -39,14 +36,10 @@ const SETTLE_MS = 1000;
  * Each server first serves for this long, since a server that has never served is not
  * representative.
  */
-const LOADED_MS = 4000;
+const LOADED_MS = 8000;
 
 /** Fewer txns than either server needs to take another snapshot. */
 const LOGGED_AFTER_SNAPSHOT = 40_000;
-
-const SNAPSHOT_RATE = 8000;
-const SNAPSHOT_WINDOW_MS = 12_000;
-const SNAPSHOT_TIMEOUT_MS = 20_000;
 
 const READ_WINDOW_MS = 1500;
 const READ_ROUNDS = 3;
@@ -67,25 +60,15 @@ export async function restartMs(ensemble: Ensemble): Promise<number> {
   return performance.now() - startedMs;
 }
 
-/** The start time of an empty server, and its memory before and after a load. */
+/** The start time of an empty server. */
 export const start: Event = (context) =>
   withEnsemble(unprobed(context), { servers: 1 }, async (ensemble) => {
     const times: number[] = [];
     for (let i = 0; i < STARTS; i++) times.push(await restartMs(ensemble));
-    await sleep(SETTLE_MS);
-    const bytesAfterStart = memoryOf(ensemble);
-
-    await warmUp(ensemble, smallWork(50), LOADED_MS);
-    await sleep(SETTLE_MS);
-
-    return result(context, [
-      figure("start to first answer, empty", median(times), "ms"),
-      figure("resident memory, just started", bytesAfterStart, "bytes"),
-      figure("resident memory, empty, after a load", memoryOf(ensemble), "bytes"),
-    ]);
+    return result(context, [figure("start to first answer, empty", median(times), "ms")]);
   });
 
-/** The start time and memory of a server that loads a large snapshot and replays a log. */
+/** The start time of a server that loads a large snapshot and replays a log. */
 export const recovery: Event = async (context) => {
   const seed = await context.seed();
   return withEnsemble(
@@ -97,78 +80,40 @@ export const recovery: Event = async (context) => {
 
       const times: number[] = [];
       for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(ensemble));
-      await sleep(SETTLE_MS);
 
       return result(context, [
         figure("start to first answer, 1 million znodes", median(times), "ms"),
-        figure("resident memory, 1 million znodes", memoryOf(ensemble), "bytes"),
       ]);
     },
   );
 };
 
-/** How much the snapshots of a large tree stall the event loop and delay reads. */
-export const snapshot: Event = async (context) => {
-  const seed = await context.seed();
-  const settings = ["snapCount=20000"];
-  return withEnsemble(
-    context,
-    { servers: 1, settings, seed: (dataDir) => seed.into(dataDir) },
-    (ensemble) => snapshotWhileServing(context, ensemble, seed.nodes),
-  );
+/** The resident memory of a server with a small and with a large tree, before and after a load. */
+export const memory: Event = async (context) => {
+  const figures: Figure[] = [];
+  for (const nodes of [1000, 1_000_000]) {
+    const seed = await context.seed(nodes);
+    const options = { servers: 1, seed: (dataDir: string) => seed.into(dataDir) };
+
+    // A JVM fills whatever heap it gets, so only a heap that fits shows how much it needs.
+    const system = context.system.withHeapFor?.(nodes) ?? context.system;
+
+    await withEnsemble(unprobed({ ...context, system }), options, async (ensemble) => {
+      const add = (when: string) => {
+        const name = `${nodes.toLocaleString("en-US")} znodes, ${when}`;
+        figures.push(figure(name, residentBytes(ensemble.server(1).pid), "bytes"));
+      };
+
+      await sleep(SETTLE_MS);
+      add("just started");
+
+      const work = smallWork(90, nodes);
+      await runBurst(ensemble, { ...ONE_AT_A_TIME, work, windowMs: LOADED_MS });
+      add("in use");
+    });
+  }
+  return result(context, figures);
 };
-
-async function snapshotWhileServing(
-  context: EventContext,
-  ensemble: Ensemble,
-  nodes: number,
-): Promise<EventMeasurement> {
-  const server = ensemble.server(1);
-
-  // Only reads, so that no snapshot is taken before the measurement begins.
-  await runBurst(ensemble, {
-    work: smallWork(100, nodes),
-    sessions: 30,
-    outstanding: 10,
-    windowMs: 3000,
-  });
-
-  const snapshotsBefore = snapshotsIn(server.dataDir).length;
-  const windowMs = SNAPSHOT_WINDOW_MS;
-  const work = smallWork(50, nodes);
-  const outcome = await runBurst(ensemble, {
-    work,
-    sessions: 50,
-    outstanding: 1,
-    windowMs,
-    ratePerSecond: SNAPSHOT_RATE,
-  });
-  const stalls = await stallsOf(ensemble);
-  const taken = await countNewSnapshots(server, snapshotsBefore);
-
-  const reads = outcome.reads.percentiles;
-  return result(context, [
-    figure("snapshots taken", taken, ""),
-    ...(stalls === null
-      ? []
-      : [
-          figure("event-loop stall, p99.9", stalls.p999Ms, "ms"),
-          figure("event-loop stall, longest", stalls.longestMs, "ms"),
-        ]),
-    figure(`reads, p99 (of ${SNAPSHOT_RATE} requests/s)`, reads.p99, "µs"),
-    figure("reads, p99.9", reads.p999, "µs"),
-    figure("reads, slowest", reads.max, "µs"),
-  ]);
-}
-
-/** Waits for the first new snapshot, which on a busy machine may end after the measurement. */
-async function countNewSnapshots({ dataDir }: ServerProcess, before: number): Promise<number> {
-  const hasNew = () => snapshotsIn(dataDir).length > before;
-  await until("a snapshot", hasNew, { timeoutMs: SNAPSHOT_TIMEOUT_MS, everyMs: 200 }).catch(
-    () => {},
-  );
-  return snapshotsIn(dataDir).length - before;
-}
 
 /** The throughput of reads on a million znodes and on a thousand, measured in turns. */
 export const largeTree: Event = async (context) => {
@@ -204,8 +149,4 @@ async function readRate(ensemble: Ensemble, nodes: number): Promise<number> {
     ...shape,
   });
   return operations / seconds;
-}
-
-function memoryOf(ensemble: Ensemble): number {
-  return residentBytes(ensemble.server(1).pid);
 }

@@ -1,66 +1,60 @@
 /**
  * The bench's load generator. It runs in its own process, so that its CPU time can be distinguished
- * from the servers'. `runLoad` starts it, sends it one job as a message, and receives the outcome
- * as a message.
+ * from the servers'. `LoadGenerator` starts it, and sends it one job as a message.
  *
- * At certain moments, such as the start of the measured window, the job sends a message and waits
- * until the parent answers "go on".
+ * Each further message of the parent means "go on". The generator waits for one before each run of
+ * the job, and at certain moments of a run, such as the start of the measured window.
  */
+import { on } from "node:events";
 import { failover } from "./jobs/failover.ts";
-import type { FromGenerator, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
+import type { FromGenerator, GoOn, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
 import { manySessions } from "./jobs/sessions.ts";
 import { load, prepare } from "./jobs/steady.ts";
-import { turns } from "./jobs/turns.ts";
-import { distinctWatches, fanOut, heldWatches } from "./jobs/watching.ts";
+import { prepareTurns } from "./jobs/turns.ts";
+import { heldWatches } from "./jobs/watching.ts";
 
-/** Resumes the job that waits for the parent. */
-let resume: () => void = () => {};
+const messages = on(process, "message");
 
-function sendAndExit(message: FromGenerator): void {
-  process.send?.(message, () => process.exit(0));
+// The parent process needs no further run, or has ended.
+process.once("disconnect", () => process.exit(0));
+
+async function receive<Message>(): Promise<Message> {
+  return (await messages.next()).value[0];
 }
 
 const context: JobContext = {
-  moment: (moment) =>
-    new Promise((resolve) => {
-      resume = resolve;
-      process.send?.({ moment } satisfies FromGenerator);
-    }),
-  fail: (error) => sendAndExit({ failure: error.message }),
+  moment: async (moment) => {
+    process.send?.({ moment } satisfies FromGenerator);
+    await receive<GoOn>();
+  },
+  fail: ({ message }) =>
+    process.send?.({ failure: message } satisfies FromGenerator, () => process.exit(0)),
 };
 
-function run(job: Job): Promise<OutcomeOf[Job["kind"]]> {
+/** Returns a function that runs the job once. */
+async function runnerOf(job: Job): Promise<(goOn: GoOn) => Promise<OutcomeOf[Job["kind"]]>> {
   switch (job.kind) {
     case "prepare":
-      return prepare(job, context);
+      return () => prepare(job, context);
     case "load":
-      return load(job, context);
+      return () => load(job, context);
     case "turns":
-      return turns(job, context);
-    case "fan-out":
-      return fanOut(job, context);
-    case "distinct-watches":
-      return distinctWatches(job, context);
+      return prepareTurns(job, context);
     case "held-watches":
-      return heldWatches(job, context);
+      return () => heldWatches(job, context);
     case "sessions":
-      return manySessions(job, context);
+      return () => manySessions(job, context);
     case "failover":
-      return failover(job, context);
+      return () => failover(job, context);
   }
 }
 
-process.on("message", (message: Job | "go on") => {
-  if (message === "go on") {
-    resume();
-    return;
+try {
+  const run = await runnerOf(await receive<Job>());
+  for (;;) {
+    const outcome = await run(await receive<GoOn>());
+    process.send?.({ outcome } satisfies FromGenerator);
   }
-
-  run(message).then(
-    (outcome) => sendAndExit({ outcome }),
-    (error: Error) => context.fail(error),
-  );
-});
-
-// The parent process has ended.
-process.once("disconnect", () => process.exit(1));
+} catch (error) {
+  context.fail(error as Error);
+}

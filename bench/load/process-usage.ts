@@ -57,6 +57,22 @@ export function mainThreadMs(pid: number): number {
   }
 }
 
+/** CPU time of the threads in which a JVM compiles, in seconds; 0 for any other process. */
+export function jvmCompilerSeconds(pid: number): number {
+  if (!HAS_USAGE) return 0;
+
+  let sum = 0;
+  for (const thread of readdirSync(`/proc/${pid}/task`)) {
+    try {
+      const name = readFileSync(`/proc/${pid}/task/${thread}/comm`, "latin1");
+      if (/^C[12] Compiler/.test(name)) sum += threadNanoseconds(pid, thread);
+    } catch {
+      // The thread has ended meanwhile.
+    }
+  }
+  return sum / NANOSECONDS;
+}
+
 /** The first field of schedstat is the time that the thread has spent on a CPU. */
 function threadNanoseconds(pid: number, thread: number | string): number {
   return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]);

@@ -17,13 +17,11 @@ export const ROOT = "/bench";
 const CHILDREN = 10_000;
 const PARENT_OF_MANY = "/bench-children";
 const PARENT_OF_EPHEMERALS = "/bench-ephemerals";
-const PARENT_OF_SEQUENCE = "/bench-sequence";
 
-// The flags of a create request.
+/** A flag of a create request. */
 const EPHEMERAL = 1;
-const PERSISTENT_SEQUENTIAL = 2;
 
-const READS: readonly number[] = [OpCode.getData, OpCode.exists, OpCode.getChildren];
+const READS: readonly number[] = [OpCode.getData, OpCode.getChildren];
 
 /**
  * Number of requests in a ring. Rings of small requests are longer, so that reads cover many
@@ -48,28 +46,14 @@ export interface Mix {
 /**
  * What the sessions send:
  * - mix: getData and setData.
- * - exists: only exists.
  * - children: getChildren of a node with 10,000 children.
  * - list: getChildren of `ROOT`.
  * - ephemerals: alternating create and delete.
- * - sequential: only creates of sequential nodes.
  * - multi: a check and two setData in one request.
- * - multi7: a multi of a check, three creates or deletes and three setData, then three getData.
- * - sync-read: alternating sync and getData.
  * - churn: an operation is a connection that opens a session, creates an ephemeral node and closes
  *   the session.
  */
-export type WorkKind =
-  | "mix"
-  | "exists"
-  | "children"
-  | "list"
-  | "ephemerals"
-  | "sequential"
-  | "multi"
-  | "multi7"
-  | "sync-read"
-  | "churn";
+export type WorkKind = "mix" | "children" | "list" | "ephemerals" | "multi" | "churn";
 
 /** The requests of a load. */
 export interface Work extends Mix {
@@ -85,7 +69,7 @@ export interface RequestRing {
   readonly offsets: Uint32Array;
   readonly length: number;
 
-  /** 1 for each frame that is a write or a sync. */
+  /** 1 for each frame that is a write. */
   readonly writes: Uint8Array;
 }
 
@@ -95,7 +79,7 @@ export function nodePath(index: number, root = ROOT): string {
 
 /** Whether each session has its own ring, because it uses its own znodes. */
 export function hasRingPerSession(kind: WorkKind): boolean {
-  return kind === "ephemerals" || kind === "multi7" || kind === "churn";
+  return kind === "ephemerals" || kind === "churn";
 }
 
 /** The requests of a session, in a pseudo-random order that depends only on its number. */
@@ -121,9 +105,6 @@ export function ringOf(
       );
     }
 
-    case "exists":
-      return ring(READS_IN_RING, () => op.exists(anyPath()));
-
     case "children":
       return ring(MIN_IN_RING, () => op.getChildren(PARENT_OF_MANY));
 
@@ -136,39 +117,14 @@ export function ringOf(
         return xid % 2 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path);
       });
 
-    case "sequential":
-      return ring(writesInRing(valueBytes), () =>
-        op.create(`${PARENT_OF_SEQUENCE}/n-`, { data, flags: PERSISTENT_SEQUENTIAL }),
-      );
-
     case "multi":
       return ring(writesInRing(2 * valueBytes), () =>
         op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
       );
 
-    case "multi7":
-      return ring(2 * MIN_IN_RING, (xid) => {
-        if (xid % 4 !== 0) return op.getData(anyPath());
-
-        // One multi creates three nodes, and the next one deletes them.
-        const changes = ["a", "b", "c"].flatMap((name) => {
-          const path = `${PARENT_OF_EPHEMERALS}/${session}-${xid >> 3}${name}`;
-          return [
-            xid % 8 === 0 ? op.create(path, { data, flags: EPHEMERAL }) : op.remove(path),
-            op.setData(anyPath(), data),
-          ];
-        });
-        return op.multi([op.check(anyPath()), ...changes]);
-      });
-
     case "churn":
       return ring(1, () =>
         op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }),
-      );
-
-    case "sync-read":
-      return ring(READS_IN_RING, (xid) =>
-        xid % 2 === 0 ? op.sync(anyPath()) : op.getData(anyPath()),
       );
   }
 }
@@ -181,7 +137,6 @@ export function preparationOf(work: Work): RequestRing[] {
   const rings = [preparingRing(work), valuesRing(work)];
   if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
   if (hasRingPerSession(work.kind)) rings.push(parentRing(PARENT_OF_EPHEMERALS));
-  if (work.kind === "sequential") rings.push(parentRing(PARENT_OF_SEQUENCE));
   return rings;
 }
 

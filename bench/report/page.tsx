@@ -1,6 +1,6 @@
 /**
- * The self-contained HTML page that `npm run bench` writes for a measurement of speed: the goals
- * and plots first, then all numbers.
+ * The self-contained HTML page that `npm run bench` writes for a measurement of speed: the plots
+ * first, then all numbers.
  */
 import type { ComponentChildren } from "preact";
 import {
@@ -21,7 +21,16 @@ import {
   type Run,
   ThroughputByReads,
 } from "./plots.tsx";
-import { COLUMNS, cell, eventsOf, figureOf, inUnit, loadsOf } from "./table.ts";
+import {
+  COLUMNS,
+  cell,
+  eventsOf,
+  figureOf,
+  inUnit,
+  loadsOf,
+  WARM_UP_HEAD,
+  warmUpRows,
+} from "./table.ts";
 
 /** The style sheet of the bench's pages. */
 export const BENCH_STYLE = `${REPORT_STYLE}
@@ -79,7 +88,6 @@ export function resultPage(result: BenchResult & Pick<Run, "scenarios">): string
       about: result.systems.map(({ name, title }) => `${name}: ${title}`),
     },
     <>
-      <Goals goals={result.goals} />
       <ThroughputByReads {...run} />
       <LatencyByLoad {...run} />
       <Latencies {...run} />
@@ -87,26 +95,22 @@ export function resultPage(result: BenchResult & Pick<Run, "scenarios">): string
       <Failovers {...run} />
       <CpuPerOperation {...run} />
       <Loads {...run} />
+      <WarmUps {...run} />
       <Events {...run} />
     </>,
   );
 }
 
-function Goals({ goals }: Pick<BenchResult, "goals">) {
-  if (goals.every(({ met }) => met === null)) return null;
-
-  const rows = goals.map(({ what, goal, measured, met }) => ({
-    cells: [
-      what,
-      goal,
-      measured,
-      met !== null && <b class={met ? "good" : "bad"}>{met ? "met" : "missed"}</b>,
-    ],
-  }));
+function WarmUps({ scenarios, measurements }: Run) {
+  const rows = warmUpRows(scenarios, measurements).map((cells) => ({ cells }));
+  if (rows.length === 0) return null;
 
   return (
-    <Section title="Goals">
-      <Table head={["what", "goal", "measured", ""]} rows={rows} />
+    <Section
+      title="Warm-ups"
+      note="Before it was measured, each system ran each load until its rate had stopped rising."
+    >
+      <Table head={WARM_UP_HEAD} rows={rows} numbersFrom={2} />
     </Section>
   );
 }

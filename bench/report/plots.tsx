@@ -19,11 +19,11 @@ export interface Run {
   readonly measurements: readonly Measurement[];
 }
 
-const COLOURS = ["var(--blue)", "var(--orange)"];
+const COLOURS = ["var(--blue)", "var(--soft)", "var(--orange)"];
 const WIDE = { width: 1200, marginLeft: 64, marginTop: 36, marginBottom: 44 };
 
 /** The scenarios that get a plot of their percentiles, in this order. */
-const LATENCY = [/^3-open/, /^3-1x1-r0$/, /^1-open/, /^1-50x1-r100$/, /^1-50x1-r0$/];
+const LATENCY = [/-at5000-/, /-1x1-/, /-60x1-/, /-churn/];
 
 const PERCENTILES = [50, 90, 99, 99.9, 99.99, 99.999];
 
@@ -68,7 +68,7 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
     <Compared
       systems={systems}
       title="Throughput by share of reads"
-      note="Pipelined, 50 or 60 sessions × 50 outstanding, 1 KB values."
+      note="Each session has 50 requests in progress, with values of 1 KB."
     >
       <Plot
         {...WIDE}
@@ -99,7 +99,7 @@ const KEEPS_UP = 0.95;
 /** The median and the 99th percentile of the latency, over the scenarios with a fixed rate. */
 export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
-    if (scenario.kind !== "load" || scenario.ratePerSecond === null || scenario.followsPeer) {
+    if (scenario.kind !== "load" || scenario.ratePerSecond === null) {
       return [];
     }
 

@@ -2,7 +2,8 @@
  * Shows what the bench is doing and the remaining time, as a line that is overwritten on a
  * terminal, or as plain lines elsewhere.
  */
-import type { EventMeasurement, LoadMeasurement } from "../results.ts";
+import type { EventMeasurement, LoadMeasurement, WarmUp } from "../results.ts";
+import { meansOfThirds } from "../warm-up.ts";
 import { duration, inUnit, thousands } from "./table.ts";
 
 const BAR_WIDTH = 20;
@@ -52,6 +53,12 @@ export class Progress {
       figures.push(`OVERLOADED: ${thousands(measurement.dropped)} requests not sent`);
     }
     this.#printResult(what, figures);
+  }
+
+  printWarmUp(what: string, { seconds, rates, isComplete }: WarmUp): void {
+    const thirds = meansOfThirds(rates).map(thousands).join(" → ");
+    const end = `${isComplete ? "warm" : "NOT WARM"} after ${Math.round(seconds)} s`;
+    this.#printResult(what, [`${thirds}/s`, end]);
   }
 
   printFailure(what: string, error: Error): void {

@@ -1,17 +1,86 @@
 /**
- * The Markdown tables that `npm run bench -- --publish` writes into the documentation, from one run
- * beside Apache ZooKeeper. The README gets a short table, and the page of evidence gets all goals.
+ * The Markdown that `npm run bench -- --publish` writes into the documentation, from one run beside
+ * Apache ZooKeeper. The README gets a short table. The page of evidence gets all rows, and the
+ * warm-ups.
  */
 import { readFileSync } from "node:fs";
+import { greatest, least } from "d3-array";
 import { inCheckout } from "../../harness/checkout.ts";
 import { markdownTable } from "../../harness/doc-tables.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { required } from "../../src/common/assert.ts";
-import type { BenchResult } from "../results.ts";
-import type { JudgedGoal } from "./goals.ts";
+import { median } from "../measurement.ts";
+import {
+  APACHE,
+  APACHE_TUNED,
+  type BenchResult,
+  type LoadMeasurement,
+  type Measurement,
+  OURS,
+  type Unit,
+} from "../results.ts";
+import { SCENARIOS } from "../scenarios.ts";
+import { eventsOf, inUnit, loadsOf, WARM_UP_HEAD, warmUpRows } from "./table.ts";
 
-/** The goals that the README always shows. */
-const HEADLINES = /pipelined, 3 servers|memory, 1 million|kill -9/;
+interface Row {
+  readonly what: string;
+
+  /** More is better for "/s", and less for all other units. */
+  readonly unit: Unit;
+
+  /** Returns the values of one system, in the order in which they were measured. */
+  readonly read: (all: readonly Measurement[], system: string) => number[];
+}
+
+function underLoad(
+  what: string,
+  scenario: string,
+  unit: Unit = "/s",
+  value = (run: LoadMeasurement) => run.operationsPerSecond,
+): Row {
+  return { what, unit, read: (all, system) => loadsOf(all, scenario, system).map(value) };
+}
+
+function ofEvent(what: string, scenario: string, unit: Unit, name = what): Row {
+  const read: Row["read"] = (all, system) =>
+    eventsOf(all, scenario)
+      .flatMap((event) => (event.system === system ? event.figures : []))
+      .flatMap((figure) => (figure.name === name ? figure.value : []));
+  return { what, unit, read };
+}
+
+/** The README has these rows, and the row in which Zoetrope does worst. */
+const HEADLINES: readonly Row[] = [
+  underLoad("reads, pipelined", "3-60x50-r100"),
+  underLoad("90 % reads, pipelined", "3-60x50-r90"),
+  underLoad("writes, pipelined", "3-60x50-r0"),
+  underLoad("90 % reads, one at a time", "3-60x1-r90"),
+  underLoad("writes of a single session, one at a time", "3-1x1-r0"),
+  underLoad("connect, create an ephemeral znode, close", "3-churn"),
+  ofEvent("memory of a server, 1 million znodes", "memory", "bytes", "1,000,000 znodes, in use"),
+  ofEvent("memory of a server, 1,000 znodes", "memory", "bytes", "1,000 znodes, in use"),
+];
+
+const OTHERS: readonly Row[] = [
+  ofEvent("memory of a server, just started", "memory", "bytes", "1,000 znodes, just started"),
+  underLoad("p50 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p50),
+  underLoad("p99 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p99),
+  underLoad(
+    "CPU time of a request, at 1,000 requests/s",
+    "3-at1000-r90",
+    "µs",
+    (run) => run.cpuMicrosPerOperation,
+  ),
+  ofEvent("CPU time of 3 idle servers, each second", "idle-servers", "ms", "CPU per second"),
+  ofEvent("start to first answer, empty", "start", "ms"),
+  ofEvent("start to first answer, 1 million znodes", "recovery", "ms"),
+  ofEvent("kill -9 of the leader to the next write", "failover", "ms", "next acknowledged write"),
+];
+
+/** Runs of the bench differ by about this factor, so a smaller lead is not claimed. */
+const NOISE = 1.15;
+
+const HEAD = ["what", "Zoetrope", "Apache", "Apache, tuned", "compared with the better Apache"];
 
 /** The major version of Node in the container image. */
 export function shippedNodeVersion(): string {
@@ -22,56 +91,85 @@ export function shippedNodeVersion(): string {
 
 /**
  * Returns the generated text by the path of its page.
- * @throws UsageError unless every goal was measured, so that no weak row can be left out, and on
- * the Node that users of the image get
+ * @throws UsageError if the run lacks a row, or would not be fair for another reason
  */
-export function publishedTables(
-  { date, machine, systems }: Pick<BenchResult, "date" | "machine" | "systems">,
-  goals: readonly JudgedGoal[],
-) {
-  const missing = goals.find(({ met }) => met === null);
-  if (missing !== undefined)
-    throw new UsageError(
-      `This run cannot be published, because it has not measured the goal "${missing.what}".`,
-    );
+export function publishedTables(result: BenchResult) {
+  const { date, machine, systems, measurements } = result;
+  const compared = [...HEADLINES, ...OTHERS].map((row) => compare(row, measurements));
+  refuseIfUnfair(result);
+
+  const [ours, apache] = systems.map(({ title }) => title);
+  const run =
+    `One run on ${date.slice(0, 10)}: ${ours}, beside ${apache}. ` +
+    `Three servers and the load shared ${machine.cores} cores.`;
+
+  const worst = least(compared, ({ lead }) => lead);
+  const short = compared.filter((row, at) => at < HEADLINES.length || row === worst);
+
+  return {
+    "README.md": `${run}\n\n${markdownTable([HEAD, ...short.map(({ cells }) => cells)])}`,
+    "docs/evidence/benchmarks.md": [
+      `${run}\n`,
+      markdownTable([
+        [...HEAD, "lead in single rounds"],
+        ...compared.map(({ cells, range }) => [...cells, range]),
+      ]),
+      "These were the rates during the warm-ups, and afterwards:\n",
+      markdownTable([WARM_UP_HEAD, ...warmUpRows(SCENARIOS, measurements)]),
+    ].join("\n"),
+  };
+}
+
+function refuseIfUnfair({ machine, systems, measurements }: BenchResult): void {
+  const cold = measurements.find((it) => it.kind === "warm-up" && !it.isComplete);
+  if (cold !== undefined) throw refusal(`${cold.system} was not yet warm in ${cold.scenario}`);
+
+  if (!/^Zoetrope [0-9a-f]+,/.test(systems[0]?.title ?? "")) {
+    throw refusal("its servers were not those of a commit. Commit your changes, and repeat it");
+  }
 
   const shipped = shippedNodeVersion();
   if (!machine.node.startsWith(`v${shipped}.`)) {
-    throw new UsageError(
-      `This run used Node ${machine.node}, but the image has Node ${shipped}. ` +
-        "Repeat it with that version first in the PATH.",
+    throw refusal(
+      `it used Node ${machine.node}, but the image has Node ${shipped}. ` +
+        "Repeat it with that version first in the PATH",
     );
   }
+}
 
-  const titles = systems.map(({ title }) => title).join(", beside ");
-  const run =
-    `One run on ${date.slice(0, 10)}: ${titles}. ` +
-    `All servers and the load shared ${machine.cores} cores.\n\n`;
+function refusal(reason: string): UsageError {
+  return new UsageError(`This run cannot be published, because ${reason}.`);
+}
 
-  // The lead is the factor by which Zoetrope is better.
-  const compared = goals
-    .flatMap(({ what, compared }) => (compared ? { what, ...compared } : []))
-    .sort((a, b) => b.lead - a.lead);
-
-  // The README also shows the two smallest leads, and every row in which Apache is better.
-  const weakest = compared.findLastIndex(({ lead }) => lead >= 1) - 1;
-  const short = compared
-    .filter(({ what }, at) => HEADLINES.test(what) || at >= weakest)
-    .map(({ what, sides, lead }) => [
-      what,
-      ...sides,
-      lead >= 1 ? `${lead.toPrecision(3)} × better` : `**${(1 / lead).toPrecision(3)} × worse**`,
-    ]);
-
-  const all = goals.map(({ what, goal, measured, met, compared }) => [
-    what,
-    ...(compared ? [...compared.sides, measured.replace(/ \(.* to .*/, "")] : [measured, "", ""]),
-    met ? goal : `${goal}, **missed**`,
-  ]);
-
-  return {
-    "README.md": run + markdownTable([["what", "Zoetrope", "Apache", "Zoetrope is"], ...short]),
-    "docs/evidence/benchmarks.md":
-      run + markdownTable([["what", "Zoetrope", "Apache", "ratio", "goal"], ...all]),
+/** The *lead* is the factor by which Zoetrope is better. It is below 1 if Zoetrope is worse. */
+function compare({ what, unit, read }: Row, all: readonly Measurement[]) {
+  const valuesOf = (system: string): number[] => {
+    const values = read(all, system);
+    if (!(median(values) > 0)) throw refusal(`it has not measured "${what}" on ${system}`);
+    return values;
   };
+  const ours = valuesOf(OURS);
+  const apaches = [valuesOf(APACHE), valuesOf(APACHE_TUNED)];
+
+  const merit = (value: number) => (unit === "/s" ? value : 1 / value);
+  const best = greatest(apaches, (values) => merit(median(values)))!;
+  const lead = merit(median(ours)) / merit(median(best));
+
+  const leads = ours.map((value, round) => merit(value) / merit(best[round] ?? Number.NaN));
+  const extremes = [Math.min(...leads), Math.max(...leads)].map((it) => it.toFixed(2));
+
+  const shown = [ours, ...apaches].map((values) => inUnit(significant(median(values)), unit));
+  return {
+    lead,
+    cells: [what, ...shown, leadText(lead)],
+    range: leads.length > 1 ? extremes.join(" to ") : "",
+  };
+}
+
+const significant = (value: number) => Number(value.toPrecision(3));
+
+function leadText(lead: number): string {
+  if (lead >= NOISE) return `${lead.toFixed(1)} × better`;
+  if (lead <= 1 / NOISE) return `**${(1 / lead).toFixed(1)} × worse**`;
+  return "about equal";
 }

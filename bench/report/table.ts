@@ -1,6 +1,6 @@
 /**
  * Formats the bench's results as tables for a terminal: one line for each scenario and system, with
- * the ratio below the second system. The page and the goals use the same functions to select
+ * the ratio of ours to the best other system. The page uses the same functions to select
  * measurements and to format numbers.
  */
 
@@ -8,6 +8,7 @@ import { formatTable } from "../../src/cli/table.ts";
 import { median } from "../measurement.ts";
 import type { EventMeasurement, LoadMeasurement, Measurement, Unit } from "../results.ts";
 import type { Scenario } from "../scenarios.ts";
+import { meansOfThirds } from "../warm-up.ts";
 
 export interface Column {
   readonly head: string;
@@ -63,7 +64,7 @@ export function resultTables(
     .join("\n\n");
 }
 
-/** Medians over the runs. A ratio is the median of the ratios of consecutive runs. */
+/** Medians over the runs. */
 function loadTable(
   scenarios: readonly Scenario[],
   systems: readonly string[],
@@ -82,8 +83,7 @@ function loadTable(
       ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]),
     );
 
-    const [ours, theirs] = runs;
-    if (ours !== undefined && theirs !== undefined) rows.push(["  ratio", ...ratios(ours, theirs)]);
+    if (runs.length > 1) rows.push(["  ratio to the best other", ...ratios(runs)]);
   }
 
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
@@ -111,23 +111,52 @@ export function cell({ value, show }: Column, runs: readonly LoadMeasurement[]):
   return values.length === 0 ? "–" : show(median(values));
 }
 
-function ratios(ours: readonly LoadMeasurement[], theirs: readonly LoadMeasurement[]): string[] {
+function ratios(runsBySystem: readonly LoadMeasurement[][]): string[] {
   return COLUMNS.map(({ head, value }) => {
     if (WITHOUT_RATIO.includes(head)) return "";
-    const ratio = median(ratiosOf(ours, theirs, (run) => value(run) ?? Number.NaN));
-    return `${ratio.toFixed(2)} ×`;
+
+    const medians = runsBySystem.map((runs) => median(runs.map((run) => value(run) ?? Number.NaN)));
+    return ratioToBest(medians, { isMoreBetter: head === "ops/s" });
   });
 }
 
-/** Ratios of our results to the peer's, by pairs of runs. */
-export function ratiosOf(
-  ours: readonly LoadMeasurement[],
-  theirs: readonly LoadMeasurement[],
-  value: (measurement: LoadMeasurement) => number,
-): number[] {
-  return ours
-    .slice(0, theirs.length)
-    .map((own, i) => value(own) / value(theirs[i] as LoadMeasurement));
+/** The first value divided by the best of the others; "" if there is nothing to divide by. */
+function ratioToBest(
+  [ours = Number.NaN, ...others]: readonly number[],
+  { isMoreBetter }: { readonly isMoreBetter: boolean },
+): string {
+  const ratio = ours / (isMoreBetter ? Math.max(...others) : Math.min(...others));
+  return others.length > 0 && Number.isFinite(ratio) ? `${ratio.toFixed(2)} ×` : "";
+}
+
+export const WARM_UP_HEAD = [
+  "load",
+  "system",
+  "warm-up",
+  "first third",
+  "second third",
+  "last third",
+  "measured",
+];
+
+/** A row for each warm-up: its length, the mean rate of each third, and the rate afterwards. */
+export function warmUpRows(
+  scenarios: readonly Scenario[],
+  all: readonly Measurement[],
+): string[][] {
+  return scenarios.flatMap(({ name, title }) => {
+    const warmUps = all.filter((it) => it.kind === "warm-up").filter((it) => it.scenario === name);
+
+    return warmUps.toReversed().map(({ system, seconds, rates, isComplete }, at) => {
+      const measured = median(loadsOf(all, name, system).map((run) => run.operationsPerSecond));
+      return [
+        at === 0 ? title : "",
+        system,
+        `${Math.round(seconds)} s${isComplete ? "" : ", NOT WARM"}`,
+        ...[...meansOfThirds(rates), measured].map((rate) => inUnit(rate, "/s")),
+      ];
+    });
+  });
 }
 
 function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[]): string {
@@ -147,10 +176,8 @@ function eventTable(scenarios: readonly Scenario[], all: readonly Measurement[])
         result === null ? "" : `${systems[i]} ${inUnit(result.value, result.unit)}`,
       );
 
-      const [ours, theirs] = values;
-      const comparable = ours != null && theirs != null && theirs.value > 0;
-      const ratio = comparable ? `${(ours.value / theirs.value).toFixed(2)} ×` : "";
-      return [figure, ...shown, ratio];
+      const numbers = values.map((result) => result?.value ?? Number.NaN);
+      return [figure, ...shown, ratioToBest(numbers, { isMoreBetter: values[0]?.unit === "/s" })];
     });
 
     lines.push(...formatTable(rows, { indent: 2 }));

@@ -88,7 +88,7 @@ async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Prom
   const cells = [`\`${name}\`: ${what}`, measured.join("; ")];
   if (isFound(changes)) return { bench: "right", cells: [...cells, "found"] };
 
-  // On a busy machine, "undecided" is an honest answer. "Unchanged" never is.
+  // On a busy machine, "undecided" is an honest answer. "Not slower" never is.
   const isUndecided = ofHeadline(changes).every(({ verdict }) => verdict === "undecided");
   return isUndecided && isBusy(freeShare)
     ? { bench: "not judged", cells: [...cells, "not judged"] }

@@ -5,6 +5,7 @@
  * The probe is a module that is loaded into Zoetrope's servers to measure them from inside.
  */
 import { existsSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { execaSync } from "execa";
@@ -15,17 +16,11 @@ import {
   type EnsembleOptions,
   startEnsemble,
 } from "../../harness/processes/ensemble.ts";
-import {
-  apacheClassPath,
-  apacheTlsClassPath,
-  apacheVersion,
-} from "../../harness/processes/installed.ts";
-import {
-  apacheLauncher,
-  entryOf,
-  type Launcher,
-  zoetropeLauncher,
-} from "../../harness/processes/launch.ts";
+import { entryOf, type Launcher, zoetropeLauncher } from "../../harness/processes/launch.ts";
+import { syncDirectory } from "../../src/host/disk/directories.ts";
+import { listFiles } from "../../src/host/disk/directory-listing.ts";
+import { logsOf, snapshotsOf } from "../../src/server/persistence/file-names.ts";
+import { planPurge } from "../../src/server/persistence/purge.ts";
 
 export interface System {
   /** Short name for tables. */
@@ -37,14 +32,14 @@ export interface System {
   /** For a system with the probe: the same without it, as users start it. */
   readonly unprobed?: System;
 
-  /** For a system whose default heap does not hold millions of znodes. */
-  readonly withLargeHeap?: System;
+  /** For a system with a fixed heap: the same with a heap that fits this many small znodes. */
+  readonly withHeapFor?: (nodes: number) => System;
 
   readonly launcher: Launcher;
 }
 
 export const START_TIMEOUT_MS = 240_000;
-export const STOP_GRACE_MS = 10_000;
+const STOP_GRACE_MS = 10_000;
 
 /** Settings that are the same for all systems; all others have each system's defaults. */
 const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxns=0"];
@@ -66,6 +61,27 @@ export function startSystem(
 export async function stopSystem(ensemble: Ensemble): Promise<void> {
   await ensemble.stopAll(STOP_GRACE_MS);
   await ensemble[Symbol.asyncDispose]();
+}
+
+/** The default of autopurge.snapRetainCount. */
+const KEPT_SNAPSHOTS = 3;
+
+/**
+ * Removes old snapshots and logs between two measurements. The loads write gigabytes in a minute,
+ * and a server purges at most once an hour.
+ */
+export async function purgeOldFiles({ servers }: Ensemble): Promise<void> {
+  for (const { dataDir } of servers) {
+    const directory = join(dataDir, "version-2");
+    const files = await listFiles(directory);
+    const snapshots = snapshotsOf(files);
+
+    const plan = planPurge(snapshots, snapshots, logsOf(files), KEPT_SNAPSHOTS);
+    for (const name of [...plan.logs, ...plan.snapshots]) await rm(join(directory, name));
+
+    // Otherwise the next sync of a server would have to wait for this work.
+    await syncDirectory(directory);
+  }
 }
 
 /**
@@ -138,25 +154,6 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
       },
     }),
   };
-}
-
-/**
- * Apache ZooKeeper with the heap size of zkServer.sh; null if it, or a library for `tls`, is not
- * installed.
- */
-export function zookeeper(tls = false): System | null {
-  const classPath = tls ? apacheTlsClassPath : apacheClassPath;
-  if (classPath === null) return null;
-
-  const withHeap = (heap: string): System => ({
-    name: "zookeeper",
-    title: `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`,
-    launcher: apacheLauncher(
-      [`-Xmx${heap}`, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"],
-      classPath,
-    ),
-  });
-  return { ...withHeap("1000m"), withLargeHeap: withHeap("8g") };
 }
 
 /**

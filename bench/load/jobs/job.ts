@@ -5,15 +5,7 @@
 import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
-export type Job =
-  | PrepareJob
-  | LoadJob
-  | TurnsJob
-  | FanOutJob
-  | DistinctWatchesJob
-  | HeldWatchesJob
-  | SessionsJob
-  | FailoverJob;
+export type Job = PrepareJob | LoadJob | TurnsJob | HeldWatchesJob | SessionsJob | FailoverJob;
 
 interface OnPorts {
   /** Client ports, over which the sessions are distributed. */
@@ -133,22 +125,6 @@ export interface LoadOutcome {
   readonly dropped: number;
 }
 
-/** `watchers` sessions watch one znode, which is written `rounds` times. */
-export interface FanOutJob extends OnPorts {
-  readonly kind: "fan-out";
-  readonly watchers: number;
-  readonly rounds: number;
-}
-
-/**
- * `sessions` set `watches` watches in total, each on a different znode, which is then written once.
- */
-export interface DistinctWatchesJob extends OnPorts {
-  readonly kind: "distinct-watches";
-  readonly sessions: number;
-  readonly watches: number;
-}
-
 /**
  * Each of the `sessions` watches the same `paths` absent znodes. At the moment "closes", all
  * watches are set.
@@ -160,21 +136,6 @@ export interface HeldWatchesJob extends OnPorts {
   readonly pathLength: number;
 }
 
-export interface WatchOutcome {
-  /**
-   * The time in µs from sending a write until each watcher has its event ("fan-out"), or until the
-   * write is answered ("distinct-watches").
-   */
-  readonly latency: Latencies;
-
-  /** The total times for setting the watches and for firing them. */
-  readonly setSeconds: number;
-  readonly firedSeconds: number;
-
-  /** The number of watch events. */
-  readonly fired: number;
-}
-
 /**
  * Opens `count` sessions, at most `atOnce` of them at the same time, and keeps them for `holdMs`.
  */
@@ -183,12 +144,6 @@ export interface SessionsJob extends OnPorts {
   readonly count: number;
   readonly atOnce: number;
   readonly holdMs: number;
-}
-
-/** The time that each session took to open, and that all took together. */
-export interface SessionsOutcome {
-  readonly latency: Latencies;
-  readonly seconds: number;
 }
 
 /**
@@ -219,14 +174,18 @@ export interface OutcomeOf {
   readonly prepare: { readonly requests: number };
   readonly load: LoadOutcome;
   readonly turns: TurnsOutcome;
-  readonly "fan-out": WatchOutcome;
-  readonly "distinct-watches": WatchOutcome;
   readonly "held-watches": null;
-  readonly sessions: SessionsOutcome;
+  readonly sessions: null;
   readonly failover: FailoverOutcome;
 }
 
-/** A message of the generator to its parent. An outcome or a failure is the last one. */
+/** The message with which the parent lets the generator go on. */
+export interface GoOn {
+  /** For the next run of a `TurnsJob`: the indexes of the loads that are not measured. */
+  readonly skipped?: readonly number[];
+}
+
+/** A message of the generator to its parent. An outcome or a failure ends a run. */
 export type FromGenerator =
   | { readonly moment: Moment }
   | { readonly outcome: OutcomeOf[Job["kind"]] }

@@ -12,8 +12,8 @@ import type { WorkKind } from "../requests.ts";
 import type { JobContext, Moment, TurnsLoad } from "./job.ts";
 import { manySessions } from "./sessions.ts";
 import { load, prepare } from "./steady.ts";
-import { turns } from "./turns.ts";
-import { distinctWatches, fanOut } from "./watching.ts";
+import { prepareTurns } from "./turns.ts";
+import { openWatchers } from "./watching.ts";
 
 const CHECKOUT = inCheckout(".");
 
@@ -92,15 +92,7 @@ test.for([0, 1])(
   },
 );
 
-const KINDS: readonly WorkKind[] = [
-  "mix",
-  "exists",
-  "children",
-  "ephemerals",
-  "sequential",
-  "multi",
-  "sync-read",
-];
+const KINDS: readonly WorkKind[] = ["mix", "children", "list", "ephemerals", "multi"];
 
 test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
   const { ports, pids } = ensemble;
@@ -127,12 +119,12 @@ test("a load with a fixed rate sends the requested number of requests and drops 
   expect(outcome).toMatchObject({ operations: 500, seconds: 1, dropped: 0 });
 });
 
-test("every watcher of a znode is notified of each write", async () => {
-  const outcome = await fanOut(
-    { kind: "fan-out", ports: ensemble.ports, watchers: 40, rounds: 3 },
-    context,
-  );
-  expect(outcome.latency.count).toBe(120);
+test("each watcher sets all its watches", async () => {
+  const job = { ports: ensemble.ports, sessions: 3, paths: 450, pathLength: 10 };
+  const sessions = await openWatchers(job, () => {});
+
+  expect(await ensemble.server(1).ask("wchs")).toContain("Total watches:1350");
+  for (const session of sessions) session.drop();
 });
 
 test("an ensemble is frozen outside its own turns, and runs again afterwards", async () => {
@@ -160,24 +152,14 @@ test("an ensemble is frozen outside its own turns, and runs again afterwards", a
   expect(outcome.flat(2)).toHaveLength(8);
   for (const { requests } of outcome.flat(2)) expect(requests).toBeGreaterThan(0);
 
-  function runLoadHere(loads: readonly TurnsLoad[]) {
+  async function runLoadHere(loads: readonly TurnsLoad[]) {
     const bystanders = { sessions: 2, paths: 3, pathLength: 10 };
 
     // The job leaves its sessions open, so they fail when their servers are stopped.
     const quiet = { ...context, fail: () => {} };
-    return turns({ kind: "turns", targets, loads, bystanders }, quiet);
+    const runPass = await prepareTurns({ kind: "turns", targets, loads, bystanders }, quiet);
+    return runPass({});
   }
-});
-
-test("the watcher of each znode is notified", async () => {
-  const job = {
-    kind: "distinct-watches",
-    ports: ensemble.ports,
-    sessions: 7,
-    watches: 300,
-  } as const;
-  const outcome = await distinctWatches(job, context);
-  expect(outcome.fired).toBe(300);
 });
 
 test("sessions are opened, kept and closed, and each step is reported", async () => {
@@ -189,7 +171,17 @@ test("sessions are opened, kept and closed, and each step is reported", async ()
     atOnce: 20,
     holdMs: 50,
   } as const;
-  const outcome = await manySessions(job, context);
-  expect(outcome.latency.count).toBe(60);
+  const before = await ensemble.server(1).ask("mntr");
+  let during = "";
+  await manySessions(job, {
+    ...context,
+    moment: async (moment) => {
+      await context.moment(moment);
+      during = await ensemble.server(1).ask("mntr");
+    },
+  });
+
+  const sessionsIn = (mntr: string) => Number(/^zk_global_sessions\s+(\d+)/m.exec(mntr)?.[1]);
+  expect(sessionsIn(during) - sessionsIn(before)).toBe(60);
   expect(moments).toEqual(["opens", "closes"]);
 });

@@ -1,12 +1,10 @@
 /**
- * The load generator's job that opens many sessions and keeps them idle. It measures how fast they
- * are opened; the parent process measures what they cost.
+ * The load generator's job that opens many sessions and keeps them idle. The parent process
+ * measures what they cost.
  */
-import { createHistogram } from "node:perf_hooks";
 import { sleep } from "../../../harness/processes/until.ts";
 import { type SessionOptions, TcpClient } from "../../../harness/wire/tcp-client.ts";
-import { latenciesOf, recordLatency } from "../latencies.ts";
-import type { JobContext, SessionsJob, SessionsOutcome } from "./job.ts";
+import type { JobContext, SessionsJob } from "./job.ts";
 
 const TIMEOUT_MS = 40_000;
 const PING_EVERY_MS = 10_000;
@@ -19,28 +17,12 @@ const RETRY_MS = 100;
 const SESSIONS_PER_ADDRESS = 2000;
 const CLOSED_AT_ONCE = 200;
 
-interface OpenOptions {
-  readonly ports: readonly number[];
-  readonly count: number;
-
-  /** The number of sessions that are being opened at the same time. */
-  readonly atOnce: number;
-
-  /** The session timeout. */
-  readonly timeoutMs: number;
-
-  /** Called for each session with the time that it took to open. */
-  onOpened?(micros: number): void;
-}
-
 /** Opens sessions, spread over the ports, and keeps them alive with pings. */
 export async function openSessions({
   ports,
   count,
   atOnce,
-  timeoutMs,
-  onOpened,
-}: OpenOptions): Promise<TcpClient[]> {
+}: Pick<SessionsJob, "ports" | "count" | "atOnce">): Promise<TcpClient[]> {
   // The pings begin at once, because opening many sessions can take longer than their timeout.
   const sessions: TcpClient[] = [];
   keepAlive(sessions);
@@ -49,11 +31,9 @@ export async function openSessions({
   const openRemaining = async () => {
     while (next < count) {
       const index = next++;
-      const startedMs = performance.now();
       const port = ports[index % ports.length] as number;
       const localAddress = localAddressOf(index);
-      sessions.push(await openWithRetries({ port, timeOut: timeoutMs, localAddress }));
-      onOpened?.((performance.now() - startedMs) * 1000);
+      sessions.push(await openWithRetries({ port, timeOut: TIMEOUT_MS, localAddress }));
     }
   };
 
@@ -86,7 +66,7 @@ function localAddressOf(index: number): string {
   return `127.0.${1 + (process.pid % 200)}.${1 + Math.floor(index / SESSIONS_PER_ADDRESS)}`;
 }
 
-/** Retries failed attempts, as clients do; the measured time includes them. */
+/** Retries failed attempts, as clients do. */
 async function openWithRetries(options: SessionOptions): Promise<TcpClient> {
   for (let attempt = 1; ; attempt++) {
     try {
@@ -99,27 +79,19 @@ async function openWithRetries(options: SessionOptions): Promise<TcpClient> {
 }
 
 /** The sessions are idle between the moments "opens" and "closes". */
-export async function manySessions(
-  job: SessionsJob,
-  { moment, fail }: JobContext,
-): Promise<SessionsOutcome> {
-  const { ports, count, atOnce, holdMs } = job;
-  const latency = createHistogram();
-  const startedMs = performance.now();
-  const onOpened = (micros: number) => recordLatency(latency, micros);
-  const sessions = await openSessions({ ports, count, atOnce, timeoutMs: TIMEOUT_MS, onOpened });
-  const seconds = (performance.now() - startedMs) / 1000;
-
+export async function manySessions(job: SessionsJob, { moment, fail }: JobContext): Promise<null> {
+  const sessions = await openSessions(job);
   for (const session of sessions) {
     session.onLost = () =>
       fail(new Error("The server closed the connection of an idle session during the measurement"));
   }
+
   await moment("opens");
-  await sleep(holdMs);
+  await sleep(job.holdMs);
   await moment("closes");
 
   await closeAll(sessions);
-  return { latency: latenciesOf(latency), seconds };
+  return null;
 }
 
 /** Closes a limited number of sessions at a time, because each close is a write. */

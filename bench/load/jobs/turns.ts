@@ -14,12 +14,9 @@ import { latenciesOf } from "../latencies.ts";
 import type { LoadSession, Tally } from "../load-session.ts";
 import { Pacer } from "../pacer.ts";
 import { totalCpuSeconds } from "../process-usage.ts";
-import type { JobContext, Target, Turn, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
+import type { GoOn, JobContext, Target, Turn, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
 import { newTally, openAll } from "./steady.ts";
 import { openWatchers } from "./watching.ts";
-
-/** Rounds before all measurements, in which the servers' code is compiled. */
-const WARM_UP = { rounds: 3, turnMs: 100 };
 
 /** Rounds before each load is measured, in which the servers finish the work of the last one. */
 const SETTLING = { rounds: 2, turnMs: 50 };
@@ -32,8 +29,14 @@ interface Side {
   readonly tally: Tally;
 }
 
-/** The sessions are left open, because the ensembles are not used again. */
-export async function turns(job: TurnsJob, { fail }: JobContext): Promise<TurnsOutcome> {
+/**
+ * Opens all sessions, which stay open until this process ends.
+ * @returns a function that runs one pass, in which each load has all its rounds
+ */
+export async function prepareTurns(
+  job: TurnsJob,
+  { fail }: JobContext,
+): Promise<(goOn: GoOn) => Promise<TurnsOutcome>> {
   const { targets, loads, bystanders } = job;
 
   await Promise.all(targets.map(({ ports }) => openWatchers({ ports, ...bystanders }, fail)));
@@ -41,13 +44,23 @@ export async function turns(job: TurnsJob, { fail }: JobContext): Promise<TurnsO
     loads.map((load) => Promise.all(targets.map((target) => open(load, target, fail)))),
   );
 
+  return ({ skipped = [] }) => runPass(targets, sidesByLoad, skipped);
+}
+
+async function runPass(
+  targets: readonly Target[],
+  sidesByLoad: readonly Side[][],
+  skipped: readonly number[],
+): Promise<TurnsOutcome> {
   using _frozen = freeze(targets);
-  for (const sides of sidesByLoad) await takeTurns(sides, WARM_UP);
 
   // In a fixed order, a periodic stall of the servers could always fall into the same load.
   const measured = new Map<readonly Side[], Turn[][]>();
-  for (const sides of shuffle([...sidesByLoad])) {
+  for (const [at, sides] of shuffle([...sidesByLoad.entries()])) {
+    // A skipped load has these rounds too, or its sessions would expire in a long comparison.
     await takeTurns(sides, SETTLING);
+    if (skipped.includes(at)) continue;
+
     measured.set(sides, await takeTurns(sides, sides[0]!.load));
   }
   return sidesByLoad.map((sides) => measured.get(sides) ?? []);
