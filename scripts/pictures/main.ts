@@ -11,8 +11,7 @@ const list = PICTURES.map(({ name, shows }) => `  ${name.padEnd(12)}${shows}`).j
 const command = commandLine(
   "npm run pictures --",
   "Takes the screenshots and the film in docs/pictures again, from the pages as they are now. " +
-    "It needs chromium, and ffmpeg for the film. The pictures of the bench need a quiet machine, " +
-    "and read-heavy needs Apache ZooKeeper.",
+    "It needs chromium, and ffmpeg for the film. The picture bench needs a quiet machine.",
 )
   .addArgument(
     new Argument("[names...]", "the pictures to take (default: all)").choices(

@@ -76,16 +76,6 @@ export const PICTURES: readonly Picture[] = [
       await shootSections(page, html, ["Throughput", "All figures"], path);
     },
   },
-  {
-    name: "read-heavy",
-    ending: "png",
-    shows: "new curves beside Apache ZooKeeper (three minutes)",
-    needs: ["java"],
-    async take(page, path) {
-      const html = await runBench("read-heavy", ["--set", "read-heavy", "--peer", "zookeeper"]);
-      await shootSections(page, html, ["Zoetrope bench", "Latency by offered load"], path);
-    },
-  },
 ];
 
 export function pathOf({ name, ending }: Picture): string {

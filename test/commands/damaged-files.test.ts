@@ -96,7 +96,7 @@ test("a bench result is read as it was written, also with a figure that could no
     loadMeasurement("get", "zoetrope"),
     eventMeasurement("start", "zoetrope", [{ name: "time", value: Number.NaN, unit: "ms" }]),
   ];
-  const result = { date: "", machine: thisMachine(), systems: [], measurements, goals: [] };
+  const result = { date: "", machine: thisMachine(), systems: [], measurements };
   writeJsonFile(BenchResult, file, result);
   expect(readJsonFile(BenchResult, file)).toEqual(result);
 });
