@@ -41,7 +41,10 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   const title = git("log", "-1", "--format=%h %s", commit) ?? commit;
   const directory = join(REVISIONS, commit.slice(0, 12));
   const committed = new Date(git("log", "-1", "--format=%cI", commit) ?? 0).toISOString();
-  if (existsSync(directory)) return { directory, commit, committed, title };
+  if (existsSync(join(directory, "build"))) return { directory, commit, committed, title };
+
+  // A tool that frees disk space may have removed only the build.
+  rmSync(directory, { recursive: true, force: true });
 
   // The folder gets its final name only when the build is complete, so that an interrupted build is
   // never taken for a finished one.
