@@ -37,7 +37,7 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const systems = systemsOf(options, profileDir);
   say(systems.map(({ name, title }) => `${name}: ${title}`).join("\n"));
   const seconds = estimateSeconds(scenarios, systems.length, options);
-  say(`${scenarios.length} scenarios, about ${clock(seconds)} minutes`);
+  say(`This takes about ${clock(seconds)} minutes.`);
 
   const progress = new Progress(seconds);
   const measurements = await runAll(scenarios, systems, options, progress);

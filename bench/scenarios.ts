@@ -152,7 +152,7 @@ const BY_SET: Readonly<Record<SetName, readonly Scenario[]>> = {
     event("start", 8, "Start of an empty server"),
     event("recovery", 30, "Start with 1 million znodes of 100 B"),
     event("memory", 30, "Resident memory of a server with znodes of 100 B"),
-    event("failover", 80, "kill -9 of the leader of 3"),
+    event("failover", 140, "kill -9 of the leader of 3"),
   ],
   large: [
     mixed(1, PIPELINED, 100),

@@ -1,7 +1,7 @@
 /**
  * The bench's scenario `failover`: the leader of three servers is killed with kill -9 while 60
  * sessions write. It measures how long no write is acknowledged, and when every session is served
- * again. There is only one kill, because a restarted server would be cold in the next.
+ * again.
  */
 
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
@@ -9,9 +9,11 @@ import { runLoad } from "../load/run-load.ts";
 import type { EventMeasurement, Timeline } from "../results.ts";
 import { mixed, ONE_AT_A_TIME } from "../scenarios.ts";
 import { SteadyLoad } from "../steady-load.ts";
+import { START_TIMEOUT_MS } from "../systems/system.ts";
 import { type Event, type EventContext, figure, result, withEnsemble } from "./event.ts";
 
 const SESSIONS = 60;
+const KILLS = 3;
 
 /** The time after a kill that is measured. */
 const WATCH_MS = 4000;
@@ -37,12 +39,21 @@ interface Outage {
 export const failover: Event = (context) =>
   withEnsemble(context, { servers: 3 }, (ensemble) => measureOutage(context, ensemble));
 
+/** Reports the kill with the median outage. */
 async function measureOutage(context: EventContext, ensemble: Ensemble): Promise<EventMeasurement> {
-  await warmUp(context, ensemble);
+  const outages: Outage[] = [];
+  while (outages.length < KILLS) {
+    // The server that was killed last has just started, so each kill needs its own warm-up.
+    await warmUp(context, ensemble);
+    outages.push(await killLeader(ensemble));
+  }
 
-  const { firstWriteMs, allServedMs, unserved, timeline } = await killLeader(ensemble);
+  outages.sort((a, b) => a.firstWriteMs - b.firstWriteMs);
+  const { firstWriteMs, allServedMs, timeline } = outages[Math.floor(KILLS / 2)]!;
+  const unserved = Math.max(...outages.map((outage) => outage.unserved));
   const figures = [
     figure("next acknowledged write", firstWriteMs, "ms"),
+    figure("slowest of the kills", outages.at(-1)!.firstWriteMs, "ms"),
     figure("all sessions served", allServedMs, "ms"),
     figure(`sessions not served within ${WATCH_MS / 1000} s`, unserved, ""),
   ];
@@ -58,7 +69,7 @@ async function warmUp({ system }: EventContext, ensemble: Ensemble): Promise<voi
   while (load.needsWarming) await load.warm();
 }
 
-/** Kills the leader under load. */
+/** Kills the leader under load, and restarts it afterwards. */
 async function killLeader(ensemble: Ensemble): Promise<Outage> {
   const { ports } = ensemble;
   const leader = await ensemble.leader(0);
@@ -66,6 +77,10 @@ async function killLeader(ensemble: Ensemble): Promise<Outage> {
     { kind: "failover", ports, sessions: SESSIONS, watchMs: WATCH_MS },
     { opens: () => void leader.kill() },
   );
+
+  await leader.ended;
+  leader.start();
+  await ensemble.serves(START_TIMEOUT_MS);
 
   const served = outcome.servedMs.filter((ms) => ms !== null);
   return {
