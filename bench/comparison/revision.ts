@@ -41,10 +41,7 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   const title = git("log", "-1", "--format=%h %s", commit) ?? commit;
   const directory = join(REVISIONS, commit.slice(0, 12));
   const committed = new Date(git("log", "-1", "--format=%cI", commit) ?? 0).toISOString();
-  if (existsSync(join(directory, "build"))) return { directory, commit, committed, title };
-
-  // A tool that frees disk space may have removed only the build.
-  rmSync(directory, { recursive: true, force: true });
+  if (existsSync(directory)) return { directory, commit, committed, title };
 
   // The folder gets its final name only when the build is complete, so that an interrupted build is
   // never taken for a finished one.
@@ -109,7 +106,9 @@ function lockedPackages(checkout: string): Readonly<Record<string, { readonly ve
 }
 
 function run(command: string, args: readonly string[], cwd: string): void {
-  const { failed, message } = execaSync(command, args, { cwd, reject: false });
+  // Whoever has set this variable means the build of the working tree.
+  const env = { ZOETROPE_SKIP_BUILD: "0" };
+  const { failed, message } = execaSync(command, args, { cwd, env, reject: false });
   if (failed) throw new UsageError(`The other revision cannot be built. ${message}`);
 }
 
