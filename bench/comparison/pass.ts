@@ -54,6 +54,7 @@ export async function* passesOf(systems: readonly System[], options: PassOptions
 /**
  * All passes use the same servers, because new ones vary twice as much while V8 compiles them. Only
  * an election ends this: the sessions that were meant for followers could then be on a leader.
+ * The pass with the election counts, because a revision that loses its leader under load is slower.
  */
 async function* passesUntilElection(systems: readonly System[], options: PassOptions) {
   const { loads, dataDir, maySkip } = options;

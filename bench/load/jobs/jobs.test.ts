@@ -127,7 +127,7 @@ test("each watcher sets all its watches", async () => {
   for (const session of sessions) session.drop();
 });
 
-test("an ensemble is frozen outside its own turns, and runs again afterwards", async () => {
+test("an ensemble is frozen outside its own turns, and goes first in every other pass", async () => {
   await using other = await startSystem(zoetrope(CHECKOUT, { probe: false }), { servers: 1 });
   const work = { kind: "mix", readPercent: 90, valueBytes: 10, nodes: 10 } as const;
   const targets = [ensemble, other].map(({ ports, pids }) => ({ ports, pids, followerPorts: [] }));
@@ -144,20 +144,24 @@ test("an ensemble is frozen outside its own turns, and runs again afterwards", a
     rounds: 2,
     turnMs: 20,
   };
-  const outcome = await runLoadHere([closedLoop, { ...closedLoop, ratePerSecond: 1000 }]);
+  const outcome = await runTwoPasses([closedLoop, { ...closedLoop, ratePerSecond: 1000 }]);
 
   const signals = kill.mock.calls.map(([pid, name]) => `${name} ${pid === other.pids[0] ? 2 : 1}`);
-  const round = ["SIGCONT 1", "SIGSTOP 1", "SIGCONT 2", "SIGSTOP 2"];
-  expect(signals.join()).toMatch(RegExp(`^SIGSTOP 1,SIGSTOP 2,(${round},)+SIGCONT 1,SIGCONT 2$`));
+  const pass = (first: number, second: number) => {
+    const round = `SIGCONT ${first},SIGSTOP ${first},SIGCONT ${second},SIGSTOP ${second}`;
+    return `SIGSTOP ${first},SIGSTOP ${second},(${round},)+SIGCONT ${first},SIGCONT ${second}`;
+  };
+  expect(signals.join()).toMatch(RegExp(`^${pass(1, 2)},${pass(2, 1)}$`));
   expect(outcome.flat(2)).toHaveLength(8);
   for (const { requests } of outcome.flat(2)) expect(requests).toBeGreaterThan(0);
 
-  async function runLoadHere(loads: readonly TurnsLoad[]) {
+  async function runTwoPasses(loads: readonly TurnsLoad[]) {
     const bystanders = { sessions: 2, paths: 3, pathLength: 10 };
 
     // The job leaves its sessions open, so they fail when their servers are stopped.
     const quiet = { ...context, fail: () => {} };
     const runPass = await prepareTurns({ kind: "turns", targets, loads, bystanders }, quiet);
+    await runPass({});
     return runPass({});
   }
 });

@@ -44,24 +44,30 @@ export async function prepareTurns(
     loads.map((load) => Promise.all(targets.map((target) => open(load, target, fail)))),
   );
 
-  return ({ skipped = [] }) => runPass(targets, sidesByLoad, skipped);
+  // The first turn of a load finds the machine as the load before has left it. So the ensembles
+  // swap places after each pass.
+  let passes = 0;
+  return ({ skipped = [] }) => {
+    const order = passes++ % 2 === 0 ? targets : targets.toReversed();
+    return runPass(order, sidesByLoad, skipped);
+  };
 }
 
 async function runPass(
-  targets: readonly Target[],
+  order: readonly Target[],
   sidesByLoad: readonly Side[][],
   skipped: readonly number[],
 ): Promise<TurnsOutcome> {
-  using _frozen = freeze(targets);
+  using _frozen = freeze(order);
 
   // In a fixed order, a periodic stall of the servers could always fall into the same load.
   const measured = new Map<readonly Side[], Turn[][]>();
   for (const [at, sides] of shuffle([...sidesByLoad.entries()])) {
     // A skipped load has these rounds too, or its sessions would expire in a long comparison.
-    await takeTurns(sides, SETTLING);
+    await takeTurns(sides, order, SETTLING);
     if (skipped.includes(at)) continue;
 
-    measured.set(sides, await takeTurns(sides, sides[0]!.load));
+    measured.set(sides, await takeTurns(sides, order, sides[0]!.load));
   }
   return sidesByLoad.map((sides) => measured.get(sides) ?? []);
 }
@@ -69,11 +75,15 @@ async function runPass(
 /** Runs one load for some rounds, and returns the turns of each side. */
 async function takeTurns(
   sides: readonly Side[],
+  order: readonly Target[],
   { rounds, turnMs }: Pick<TurnsLoad, "rounds" | "turnMs">,
 ): Promise<Turn[][]> {
   const turns = sides.map((): Turn[] => []);
   for (let round = 0; round < rounds; round++) {
-    for (const [at, side] of sides.entries()) turns[at]!.push(await takeTurn(side, turnMs));
+    for (const target of order) {
+      const at = sides.findIndex((side) => side.target === target);
+      turns[at]!.push(await takeTurn(sides[at]!, turnMs));
+    }
   }
   return turns;
 }
