@@ -11,7 +11,7 @@ import type { Work } from "./load/requests.ts";
 
 /**
  * The sets of scenarios that `--set` selects:
- * - standard: everything that is published beside Apache ZooKeeper.
+ * - standard: everything that is published beside Apache ZooKeeper, and a failover.
  * - read-heavy: its curves, by share of reads and by offered load.
  * - large: the figures of the sizing guide.
  */
@@ -37,8 +37,6 @@ export interface LoadScenario extends Common {
 }
 
 export type EventName =
-  | "start"
-  | "recovery"
   | "memory"
   | "idle-servers"
   | "failover"
@@ -60,7 +58,10 @@ export interface EventScenario extends Common {
   /** Whether its servers do so little that those of all systems can run at the same time. */
   readonly isIdle?: true;
 
-  /** Whether only Zoetrope runs it. Such a scenario does not wait until a JVM is warm. */
+  /**
+   * Whether only Zoetrope runs it, because it would be unfair to Apache. It does not wait until a
+   * JVM is warm, or its clients reconnect far more often than real ones do.
+   */
   readonly skipsPeer?: true;
 }
 
@@ -149,10 +150,8 @@ const BY_SET: Readonly<Record<SetName, readonly Scenario[]>> = {
     mixed(3, SINGLE_SESSION, 0),
     CHURN,
     { ...event("idle-servers", 100, "3 idle servers"), isIdle: true },
-    event("start", 8, "Start of an empty server"),
-    event("recovery", 30, "Start with 1 million znodes of 100 B"),
     event("memory", 30, "Resident memory of a server with znodes of 100 B"),
-    event("failover", 140, "kill -9 of the leader of 3"),
+    ownEvent("failover", 80, "kill -9 of the leader of 3"),
   ],
   large: [
     mixed(1, PIPELINED, 100),
@@ -161,7 +160,7 @@ const BY_SET: Readonly<Record<SetName, readonly Scenario[]>> = {
     ownEvent("large-tree", 20, "Reads of 1 million znodes, beside 1,000"),
     ownEvent("idle", 35, "Idle sessions"),
     ownEvent("join", 100, "A follower with an empty disk joins, 3 million znodes"),
-    ownEvent("growth", 300, "From 10,000 to 10 million znodes"),
+    ownEvent("growth", 400, "From 10,000 to 10 million znodes"),
     ownEvent("observers", 120, "What observers cost their leader"),
     ownEvent("many-watches", 60, "Millions of watches"),
   ],

@@ -4,6 +4,8 @@
  */
 import { execa } from "execa";
 import type { Ensemble, EnsembleOptions } from "../../harness/processes/ensemble.ts";
+import { until } from "../../harness/processes/until.ts";
+import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { runLoad } from "../load/run-load.ts";
@@ -19,15 +21,23 @@ import {
   warmUp,
   withEnsemble,
 } from "./event.ts";
-import { restartMs } from "./starting.ts";
 
 const NODES = 3_000_000;
 
 /** Requests per second, a tenth of them writes. */
-const GROWTH_RATE = 10_000;
-const JOIN_RATE = 33_000;
+const RATE = 10_000;
 
-const SESSIONS = { sessions: 60, outstanding: 1 };
+/** A new server is up to 50 times slower at the p99 until V8 has compiled it. */
+const WARM_UP_MS = 12_000;
+
+/** Warms these servers up, and returns the load under which their latency is measured. */
+async function warmLoad(ensemble: Ensemble, nodes: number, on = ensemble.servers) {
+  const clients = { sessions: 60, outstanding: 1, work: smallWork(90, nodes), on };
+
+  // At a fixed rate, cold servers would fall behind, and the measurement would show that backlog.
+  await runBurst(ensemble, { ...clients, windowMs: WARM_UP_MS });
+  return { ...clients, ratePerSecond: RATE, warmUpMs: 2000 };
+}
 
 /** Runs `body` on servers that have this many znodes of 100 bytes. */
 async function withTree<T>(
@@ -53,13 +63,6 @@ export const followerJoins: Event = (context) =>
   withTree(context, NODES, { servers: 3, settings: ["initLimit=100"] }, async (ensemble) => {
     const follower = (await ensemble.followers())[0]!;
     const others = ensemble.servers.filter((server) => server !== follower);
-    const load = {
-      ...SESSIONS,
-      work: smallWork(90, NODES),
-      ratePerSecond: JOIN_RATE,
-      on: others,
-      warmUpMs: 4000,
-    };
 
     const figures: Figure[] = [];
     const measureStart = async (name: string): Promise<void> => {
@@ -71,6 +74,8 @@ export const followerJoins: Event = (context) =>
 
     await follower.kill();
     await measureStart("restart without load");
+
+    const load = await warmLoad(ensemble, NODES, others);
     const calm = await runBurst(ensemble, { ...load, windowMs: 4000 });
 
     await follower.kill();
@@ -103,13 +108,7 @@ export const growth: Event = async (context) => {
         figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
       add("start from a snapshot", await restartMs(ensemble));
 
-      const load = {
-        ...SESSIONS,
-        work: smallWork(90, nodes),
-        ratePerSecond: GROWTH_RATE,
-        warmUpMs: 3000,
-        windowMs: 6000,
-      };
+      const load = { ...(await warmLoad(ensemble, nodes)), windowMs: 6000 };
       add("p99", (await runBurst(ensemble, load)).latency.percentiles.p99);
       add("resident memory", residentBytes(ensemble.server(1).pid));
 
@@ -125,6 +124,22 @@ export const growth: Event = async (context) => {
   }
   return result(context, figures);
 };
+
+/** Time in ms from the start of the process, after a kill -9, to the first established session. */
+async function restartMs(ensemble: Ensemble): Promise<number> {
+  const server = ensemble.server(1);
+  await server.kill();
+
+  const startedMs = performance.now();
+  server.start();
+
+  const options = { port: server.clientPort, timeoutMs: 2000 };
+  // `pid` throws if the server has ended, so that a failed start does not wait for the timeout.
+  const open = () => server.pid > 0 && TcpClient.open(options).catch(() => null);
+  const session = await until("a session", open, { timeoutMs: START_TIMEOUT_MS, everyMs: 2 });
+  void session.close();
+  return performance.now() - startedMs;
+}
 
 /** Memory and CPU time per watch: with many sessions on the same paths, and with one on many. */
 export const manyWatches: Event = async (context) =>

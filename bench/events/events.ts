@@ -19,7 +19,7 @@ import { failover } from "./failover.ts";
 import { idleServers } from "./idle-cpu.ts";
 import { idle } from "./many-sessions.ts";
 import { observers } from "./observers.ts";
-import { largeTree, memory, recovery, start } from "./starting.ts";
+import { largeTree, memory } from "./tree-size.ts";
 
 const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
 
@@ -57,8 +57,6 @@ function figuresOf(load: string, { operations, seconds, serverCpu, generatorCpu 
 
 export const EVENTS: Readonly<Record<EventName, Event>> = {
   "bare-socket": bareSocketLoop,
-  start,
-  recovery,
   memory,
   "idle-servers": idleServers,
   failover,

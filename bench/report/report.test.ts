@@ -75,7 +75,7 @@ test("a fixed rate is never measured on cold servers", () => {
 });
 
 test("a misspelt scenario is refused, also beside a right one", () => {
-  expect(() => namesOf("start", "strom")).toThrow("No scenario has strom in its name");
+  expect(() => namesOf("memory", "strom")).toThrow("No scenario has strom in its name");
 });
 
 function namesOf(...only: string[]): string[] {

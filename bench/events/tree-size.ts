@@ -1,18 +1,14 @@
 /**
- * The bench's scenarios about one server and the size of its tree: the start of an empty server and
- * of one with a million znodes, its memory, and reads of a large and a small tree. A
- * seed is a prepared snapshot from which a server starts.
+ * The bench's scenarios that compare a small tree with a large one, on one server: its memory, and
+ * the speed of its reads. A seed is a prepared snapshot from which a server starts.
  */
 
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
-import { sleep, until } from "../../harness/processes/until.ts";
-import { TcpClient } from "../../harness/wire/tcp-client.ts";
+import { sleep } from "../../harness/processes/until.ts";
 import { residentBytes } from "../load/process-usage.ts";
-import { runLoad } from "../load/run-load.ts";
 import { median } from "../measurement.ts";
 import type { Figure } from "../results.ts";
 import { ONE_AT_A_TIME } from "../scenarios.ts";
-import { START_TIMEOUT_MS } from "../systems/system.ts";
 import {
   type Event,
   figure,
@@ -24,11 +20,6 @@ import {
   withEnsemble,
 } from "./event.ts";
 
-const STARTS = 5;
-
-/** A start with a million znodes takes seconds. */
-const LARGE_STARTS = 2;
-
 /** The pause before memory is measured. */
 const SETTLE_MS = 1000;
 
@@ -38,55 +29,8 @@ const SETTLE_MS = 1000;
  */
 const LOADED_MS = 8000;
 
-/** Fewer txns than either server needs to take another snapshot. */
-const LOGGED_AFTER_SNAPSHOT = 40_000;
-
 const READ_WINDOW_MS = 1500;
 const READ_ROUNDS = 3;
-
-/** Time in ms from the start of the process, after a kill -9, to the first established session. */
-export async function restartMs(ensemble: Ensemble): Promise<number> {
-  const server = ensemble.server(1);
-  await server.kill();
-
-  const startedMs = performance.now();
-  server.start();
-
-  const options = { port: server.clientPort, timeoutMs: 2000 };
-  // `pid` throws if the server has ended, so that a failed start does not wait for the timeout.
-  const open = () => server.pid > 0 && TcpClient.open(options).catch(() => null);
-  const session = await until("a session", open, { timeoutMs: START_TIMEOUT_MS, everyMs: 2 });
-  void session.close();
-  return performance.now() - startedMs;
-}
-
-/** The start time of an empty server. */
-export const start: Event = (context) =>
-  withEnsemble(unprobed(context), { servers: 1 }, async (ensemble) => {
-    const times: number[] = [];
-    for (let i = 0; i < STARTS; i++) times.push(await restartMs(ensemble));
-    return result(context, [figure("start to first answer, empty", median(times), "ms")]);
-  });
-
-/** The start time of a server that loads a large snapshot and replays a log. */
-export const recovery: Event = async (context) => {
-  const seed = await context.seed();
-  return withEnsemble(
-    unprobed(context),
-    { servers: 1, seed: (dataDir) => seed.into(dataDir) },
-    async (ensemble) => {
-      const work = smallWork(0, LOGGED_AFTER_SNAPSHOT);
-      await runLoad({ kind: "prepare", ports: ensemble.ports, work, only: "values" });
-
-      const times: number[] = [];
-      for (let i = 0; i < LARGE_STARTS; i++) times.push(await restartMs(ensemble));
-
-      return result(context, [
-        figure("start to first answer, 1 million znodes", median(times), "ms"),
-      ]);
-    },
-  );
-};
 
 /** The resident memory of a server with a small and with a large tree, before and after a load. */
 export const memory: Event = async (context) => {
