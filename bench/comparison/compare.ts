@@ -145,7 +145,9 @@ function judge(
   const why = whyTooWide(estimate, figure, passes.length);
   const remedy = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
   const advice =
-    figure.group === "Costs" ? "The bench does not wait for costs." : `${remedy} may decide it.`;
+    figure.group === "Costs"
+      ? "The bench ends as soon as the speeds are decided."
+      : `${remedy} may decide it.`;
   return { verdict, doubt: `${why} ${advice}`, maxLoss };
 }
 

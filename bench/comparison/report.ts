@@ -61,7 +61,7 @@ export function conclusionOf(changes: readonly Change[]): string[] {
   const lines = changes
     .filter(({ verdict }) => verdict === "worse")
     .map(({ name, change }) => `REGRESSION: ${name} has changed by ${percent(change)}.`);
-  if (lines.length === 0) lines.push("No regression is confirmed.");
+  if (lines.length === 0) lines.push("No regression was found.");
 
   // Figures with the same reason share a line.
   for (const doubt of new Set(changes.flatMap((change) => change.doubt ?? []))) {

@@ -38,7 +38,7 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
     );
   }
 
-  const title = git("log", "-1", "--format=%h %s", commit) ?? commit;
+  const title = git("log", "-1", '--format=%h ("%s")', commit) ?? commit;
   const directory = join(REVISIONS, commit.slice(0, 12));
   const committed = new Date(git("log", "-1", "--format=%cI", commit) ?? 0).toISOString();
   if (existsSync(directory)) return { directory, commit, committed, title };

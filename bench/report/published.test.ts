@@ -11,9 +11,6 @@ const FIGURES = [
   "1,000 znodes, in use",
   "1,000,000 znodes, in use",
   "CPU per second",
-  "start to first answer, empty",
-  "start to first answer, 1 million znodes",
-  "next acknowledged write",
 ].map((name) => ({ name, value: 1, unit: "" as const }));
 
 function measurementsOf(system: string): Measurement[] {
@@ -33,11 +30,11 @@ const published: BenchResult = {
   measurements: SYSTEMS.flatMap(measurementsOf),
 };
 
-/** That run, with other costs for Zoetrope, Apache and the tuned Apache in one scenario. */
+/** That run, with other costs in one scenario: one for each of `SYSTEMS` in each round. */
 function withCosts(scenario: string, costs: readonly number[]): BenchResult {
   const measurements = [
     ...published.measurements.filter((it) => it.scenario !== scenario),
-    ...costs.map((cost, at) => loadMeasurement(scenario, SYSTEMS[at]!, cost)),
+    ...costs.map((cost, at) => loadMeasurement(scenario, SYSTEMS[at % 3]!, cost)),
   ];
   return { ...published, measurements };
 }
@@ -57,9 +54,18 @@ test.for([
   [[1, 9, 3], "3.0 × better"],
   [[1, 2, 3], "2.0 × better"],
   [[1, 9, 1.1], "about equal"],
+  [[1.02, 9, 1], "about equal"],
+  [[1.1, 9, 1], "1.1 × worse"],
   [[2, 9, 1], "2.0 × worse"],
 ] as const)("the ratio is to the better Apache: costs of %j are %s", ([costs, text]) => {
   expect(rowOfReadme(withCosts("3-60x50-r100", costs), "reads, pipelined")).toContain(text);
+});
+
+test("no lead is claimed if Apache has won a round", () => {
+  const won = [1, 9, 2];
+  const lost = [3, 9, 2];
+  const result = withCosts("3-60x50-r100", [won, lost, won].flat());
+  expect(rowOfReadme(result, "reads, pipelined")).toContain("about equal");
 });
 
 test("the README gets the worst row, even if that is no headline", () => {

@@ -41,7 +41,7 @@ function underLoad(
   return { what, unit, read: (all, system) => loadsOf(all, scenario, system).map(value) };
 }
 
-function ofEvent(what: string, scenario: string, unit: Unit, name = what): Row {
+function ofEvent(what: string, scenario: string, unit: Unit, name: string): Row {
   const read: Row["read"] = (all, system) =>
     eventsOf(all, scenario)
       .flatMap((event) => (event.system === system ? event.figures : []))
@@ -56,13 +56,14 @@ const HEADLINES: readonly Row[] = [
   underLoad("writes, pipelined", "3-60x50-r0"),
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
   underLoad("writes of a single session, one at a time", "3-1x1-r0"),
-  underLoad("connect, create an ephemeral znode, close", "3-churn"),
-  ofEvent("memory of a server, 1 million znodes", "memory", "bytes", "1,000,000 znodes, in use"),
-  ofEvent("memory of a server, 1,000 znodes", "memory", "bytes", "1,000 znodes, in use"),
+  underLoad("60 clients that connect, create and close", "3-churn"),
+  ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
+  ofEvent("memory, 1,000 znodes of 100 B", "memory", "bytes", "1,000 znodes, in use"),
 ];
 
 const OTHERS: readonly Row[] = [
-  ofEvent("memory of a server, just started", "memory", "bytes", "1,000 znodes, just started"),
+  ofEvent("memory, 1,000 znodes, just started", "memory", "bytes", "1,000 znodes, just started"),
+  underLoad("50 % reads, pipelined", "3-60x50-r50"),
   underLoad("p50 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p50),
   underLoad("p99 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p99),
   underLoad(
@@ -72,13 +73,18 @@ const OTHERS: readonly Row[] = [
     (run) => run.cpuMicrosPerOperation,
   ),
   ofEvent("CPU time of 3 idle servers, each second", "idle-servers", "ms", "CPU per second"),
-  ofEvent("start to first answer, empty", "start", "ms"),
-  ofEvent("start to first answer, 1 million znodes", "recovery", "ms"),
-  ofEvent("kill -9 of the leader to the next write", "failover", "ms", "next acknowledged write"),
 ];
 
 /** Runs of the bench differ by about this factor, so a smaller lead is not claimed. */
 const NOISE = 1.15;
+
+/** What a reader must know of the rows. The home page of the site shows it with the table. */
+const CAPTION = `\
+The loads have 60 sessions and values of 1 KB, unless the row says otherwise. "Pipelined" means 50
+requests in progress in each session; most applications send one at a time. All servers were warmed
+up for each rate. Memory is that of a standalone server, for which the tuned Apache has a small heap
+instead of its fast one.
+`;
 
 const HEAD = ["what", "Zoetrope", "Apache", "Apache, tuned", "compared with the better Apache"];
 
@@ -107,14 +113,20 @@ export function publishedTables(result: BenchResult) {
   const short = compared.filter((row, at) => at < HEADLINES.length || row === worst);
 
   return {
-    "README.md": `${run}\n\n${markdownTable([HEAD, ...short.map(({ cells }) => cells)])}`,
+    "README.md": [
+      `${run}\n`,
+      markdownTable([HEAD, ...short.map(({ cells }) => cells)]),
+      CAPTION,
+    ].join("\n"),
     "docs/evidence/benchmarks.md": [
       `${run}\n`,
       markdownTable([
-        [...HEAD, "lead in single rounds"],
+        [...HEAD, "range of the rounds"],
         ...compared.map(({ cells, range }) => [...cells, range]),
       ]),
-      "These were the rates during the warm-ups, and afterwards:\n",
+      CAPTION,
+      "These were the rates during the warm-ups, and afterwards. The systems warm up at different",
+      "times, so only the last column compares them.\n",
       markdownTable([WARM_UP_HEAD, ...warmUpRows(SCENARIOS, measurements)]),
     ].join("\n"),
   };
@@ -161,15 +173,18 @@ function compare({ what, unit, read }: Row, all: readonly Measurement[]) {
   const shown = [ours, ...apaches].map((values) => inUnit(significant(median(values)), unit));
   return {
     lead,
-    cells: [what, ...shown, leadText(lead)],
+    cells: [what, ...shown, leadText(lead, leads)],
     range: leads.length > 1 ? extremes.join(" to ") : "",
   };
 }
 
 const significant = (value: number) => Number(value.toPrecision(3));
 
-function leadText(lead: number): string {
-  if (lead >= NOISE) return `${lead.toFixed(1)} × better`;
-  if (lead <= 1 / NOISE) return `**${(1 / lead).toFixed(1)} × worse**`;
-  return "about equal";
+/** A lead must exceed the noise, and hold in every round. A loss is shown however it came about. */
+function leadText(lead: number, leadsOfRounds: readonly number[]): string {
+  const isCertain = lead >= NOISE && leadsOfRounds.every((it) => it > 1);
+  if (isCertain) return `${lead.toFixed(1)} × better`;
+
+  const loss = (1 / lead).toFixed(1);
+  return Number(loss) > 1 ? `**${loss} × worse**` : "about equal";
 }

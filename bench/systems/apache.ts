@@ -2,6 +2,8 @@
  * Apache ZooKeeper as the bench runs it: as it comes, and tuned. docs/evidence/benchmarks.md lists
  * the other settings that were tried. None here gives up a guarantee or a checksum.
  */
+
+import { execaSync } from "execa";
 import {
   apacheClassPath,
   apacheTlsClassPath,
@@ -54,7 +56,10 @@ export function apacheSystems({ tls }: { readonly tls: boolean }): System[] {
     );
   }
 
-  const title = `Apache ZooKeeper ${apacheVersion ?? "of unknown version"}`;
+  const java = /version "(.+?)"/.exec(execaSync("java", ["-version"]).stderr)?.[1];
+  const [release, runtime] = [apacheVersion, java].map((it) => it ?? "of unknown version");
+  const title = `Apache ZooKeeper ${release}, Java ${runtime}`;
+
   const withFlags = (flags: readonly string[]) =>
     apacheLauncher([...flags, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath);
 

@@ -100,7 +100,8 @@ ${zabPicture("charts/")}
 
 ${comparison}
 
-One server uses one core, while Apache can use many. See [all results](evidence/benchmarks.md) and
+Apache can serve requests on many cores, and Zoetrope only on one. So Apache may lead on larger
+machines. See [all results](evidence/benchmarks.md) and
 [every known difference](deviations.md).
 
 ## Before you rely on it
