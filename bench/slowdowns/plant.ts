@@ -84,7 +84,7 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
   flush: () => {
     // The log is opened with O_DSYNC, so a write is a flush. Only the log is written with fs.write.
     const write = fs.write as (...args: unknown[]) => void;
-    const isDelayed = oneIn(4);
+    const isDelayed = oneIn(2);
     fs.write = ((...args: unknown[]) => {
       if (isDelayed()) {
         setTimeout(write, 1, ...args);
