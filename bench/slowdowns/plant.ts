@@ -99,7 +99,7 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
     // Only the connections to other servers are opened by a server itself.
     after(Socket.prototype, "connect", (socket) => {
       const write = socket.write.bind(socket) as (...args: unknown[]) => boolean;
-      const isDelayed = oneIn(10);
+      const isDelayed = oneIn(4);
       socket.write = (...args: unknown[]) => {
         if (isDelayed()) {
           socket.cork();
