@@ -1,6 +1,6 @@
 /**
  * The slowdowns with which the bench itself is tested. Each is planted in the servers of one side
- * (plant.ts), and costs 15 to 25 % of one headline on two cores. Two cost much more: "stall",
+ * (plant.ts), and costs 10 to 25 % of one headline on two cores. Two cost much more: "stall",
  * because it shows only in the noisy p99, and "frequent-blocking", which any machine finds soon.
  */
 import type { Group } from "../comparison/figures.ts";
