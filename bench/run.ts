@@ -216,7 +216,7 @@ export function generatorNote(measurements: readonly Measurement[], ours: string
   return busiest.generatorCpuShare > 0.95
     ? `${figures}. In that scenario the generator may limit the throughput, so compare ` +
         "the column CPU/op instead."
-    : `${figures}. It could have sent more, but servers that share its cores lacked that time.`;
+    : `${figures}. Servers on the same machine compete with it for the cores.`;
 }
 
 /** Reports the generator's throughput against a server that does nothing. */

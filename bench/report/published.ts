@@ -56,7 +56,7 @@ const HEADLINES: readonly Row[] = [
   underLoad("writes, pipelined", "3-60x50-r0"),
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
   underLoad("writes of a single session, one at a time", "3-1x1-r0"),
-  underLoad("60 clients that connect, create and close", "3-churn"),
+  underLoad("60 clients: connect, create 100 B, close", "3-churn"),
   ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
   ofEvent("memory, 1,000 znodes of 100 B", "memory", "bytes", "1,000 znodes, in use"),
 ];

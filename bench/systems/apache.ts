@@ -56,7 +56,10 @@ export function apacheSystems({ tls }: { readonly tls: boolean }): System[] {
     );
   }
 
-  const java = /version "(.+?)"/.exec(execaSync("java", ["-version"]).stderr)?.[1];
+  const { failed, stderr } = execaSync("java", ["-version"], { reject: false });
+  if (failed) throw new UsageError("Apache ZooKeeper needs Java. Put a working java in the PATH.");
+
+  const java = /version "(.+?)"/.exec(stderr)?.[1];
   const [release, runtime] = [apacheVersion, java].map((it) => it ?? "of unknown version");
   const title = `Apache ZooKeeper ${release}, Java ${runtime}`;
 
