@@ -59,6 +59,17 @@ export function counterOf(zxid: Zxid): number {
   return zxid < 0 ? zxid : zxid % COUNTER_SPAN;
 }
 
+/**
+ * Whether `zxid` can follow `last` in a history: it is the next txn of the same leader, or the
+ * first txn of a later one.
+ */
+export function follows(last: Zxid, zxid: Zxid): boolean {
+  if (zxid === last + 1) return true;
+
+  const lastEpoch = epochOf(last < ZERO_ZXID ? ZERO_ZXID : last);
+  return counterOf(zxid) === 1 && epochOf(zxid) > lastEpoch;
+}
+
 /** `0x100000001`, as in ZooKeeper's logs and `srvr`. */
 export function formatZxid(zxid: Zxid): string {
   return zxid < 0 ? `-0x${(-zxid).toString(16)}` : `0x${zxid.toString(16)}`;

@@ -15,12 +15,12 @@ import {
   counterOf,
   type Epoch,
   epochOf,
+  follows,
   makeZxid,
   ZERO_ZXID,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
-import { follows } from "../../../src/server/persistence/log/log-format.ts";
 import { CommittedLog } from "../../../src/server/replication/committed-log.ts";
 import {
   type HistoryLink,

@@ -8,7 +8,7 @@
  * the ensemble. Txns that the ensemble has discarded are also removed from the copy, and the
  * history of a different ensemble is refused.
  */
-import { formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { follows, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import { TXN_HEADER_BYTES } from "../../common/protocol/txn.ts";
 import {
@@ -18,7 +18,6 @@ import {
   type SnapshotFile,
 } from "../../server/persistence/file-names.ts";
 import {
-  follows,
   LOG_END_BYTES,
   LOG_HEADER_BYTES,
   logHeader,

@@ -7,7 +7,14 @@
  * txns, and to rebuild the tree as it was after any txn.
  */
 import { decidedId } from "../../../spec/ensemble/identity.ts";
-import { type Epoch, epochOf, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  epochOf,
+  follows,
+  formatZxid,
+  NO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
@@ -26,7 +33,6 @@ import {
 } from "../../server/persistence/file-names.ts";
 import { IDENTITY_FILE } from "../../server/persistence/identity-file.ts";
 import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
-import { follows } from "../../server/persistence/log/log-format.ts";
 import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
 import {
   inspectSnapshot,

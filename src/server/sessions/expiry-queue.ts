@@ -43,7 +43,12 @@ export class ExpiryQueue<T extends Expiring> {
    * in the queue. The new deadline must not be earlier than the old one. O(1).
    */
   touch(member: T, timeoutMs: number, nowMs: number): void {
-    member.deadlineMs = this.#tickAfter(nowMs + timeoutMs);
+    const deadlineMs = this.#tickAfter(nowMs + timeoutMs);
+    assert(
+      member.bucketMs === NO_BUCKET || deadlineMs >= member.deadlineMs,
+      "A sign of life never makes a session expire earlier.",
+    );
+    member.deadlineMs = deadlineMs;
 
     // The later deadline is noticed when the member's bucket is due.
     if (member.bucketMs >= 0) return;
@@ -55,6 +60,9 @@ export class ExpiryQueue<T extends Expiring> {
 
   /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
   postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
+    // `expire` would never visit a bucket between two ticks.
+    assert(byMs % this.#tickMs === 0, "The expiry of a session is postponed by whole ticks.");
+
     const postponedMs = Math.min(member.deadlineMs + byMs, this.#tickAfter(nowMs + timeoutMs));
     member.deadlineMs = Math.max(member.deadlineMs, postponedMs);
   }
@@ -63,13 +71,14 @@ export class ExpiryQueue<T extends Expiring> {
   remove(member: T): void {
     if (member.bucketMs < 0) return;
 
-    // The bucket's last member takes the place of the removed one.
     const bucket = this.#buckets.get(member.bucketMs);
-    const last = bucket?.pop();
     assert(
-      bucket !== undefined && last !== undefined,
+      bucket?.[member.slot] === member,
       "An entry of the expiry queue is in the bucket for its expiry time.",
     );
+
+    // The bucket's last member takes the place of the removed one.
+    const last = bucket.pop() as T;
     if (last !== member) {
       bucket[member.slot] = last;
       last.slot = member.slot;

@@ -299,7 +299,10 @@ export class SessionTracker {
   /** The txn with this zxid records the move that the last `revalidate` has made. */
   moved(id: SessionId, zxid: Zxid): void {
     const session = this.#sessions.get(id);
-    if (session !== undefined) session.lastMoveZxid = zxid;
+    if (session === undefined) return;
+
+    assert(zxid >= session.lastMoveZxid, "The moves of a session are recorded in their order.");
+    session.lastMoveZxid = zxid;
   }
 
   /**
@@ -374,6 +377,8 @@ export class SessionTracker {
     this.#step(session, "DEADLINE_PASSED");
 
   #track(id: SessionId, state: number, timeoutMs: number, owner: number, nowMs: number): void {
+    assert(!this.#sessions.has(id), "A session has only one deadline.");
+
     const session = new TrackedSession(id, state, timeoutMs, owner, nowMs);
     this.#sessions.set(id, session);
     this.#queue.touch(session, withMargin(timeoutMs), nowMs);
@@ -394,6 +399,7 @@ export class SessionTracker {
   #perform(session: TrackedSession, effect: SessionEffect): void {
     switch (effect.type) {
       case "session.requestClose":
+        assert(!session.hasExpired, "A session expires only once.");
         session.hasExpired = true;
         this.#due.push(session.id);
         return;

@@ -12,13 +12,13 @@ import type { recoveryMachine } from "../../../../spec/storage/recovery.machine.
 import type { Cut, RecoveryEffect } from "../../../../spec/storage/recovery-setup.ts";
 import {
   type Epoch,
+  follows,
   NO_EPOCH,
   NO_ZXID,
   ZERO_ZXID,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { REPAIR_METADATA } from "../../../../src/server/persistence/epoch-metadata.ts";
-import { follows } from "../../../../src/server/persistence/log/log-format.ts";
 import { leapsOver } from "../../../../src/server/persistence/log/log-replay.ts";
 import type { EpochKind, StorageFact } from "../../../../src/server/persistence/storage-facts.ts";
 import type { ChartMachine } from "../../../model-checker/chart-machine.ts";

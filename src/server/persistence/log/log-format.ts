@@ -11,7 +11,7 @@
  * The second half of this file classifies the "tail", the bytes after the last valid record: are
  * they a write that a crash has torn, or damage?
  */
-import { counterOf, epochOf, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { follows, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 
 export const LOG_HEADER_BYTES = 16;
@@ -255,17 +255,6 @@ export function lacksSector(tail: Buffer, offset: number): boolean {
   }
 
   return false;
-}
-
-/**
- * Whether `zxid` can follow `last` in a log: it is the next txn of the same leader, or the first
- * txn of a later one.
- */
-export function follows(last: Zxid, zxid: Zxid): boolean {
-  if (zxid === last + 1) return true;
-
-  const lastEpoch = epochOf(last < ZERO_ZXID ? ZERO_ZXID : last);
-  return counterOf(zxid) === 1 && epochOf(zxid) > lastEpoch;
 }
 
 /**

@@ -9,14 +9,14 @@
  * second pass, after the first has found the whole range to be complete.
  */
 
-import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { follows, type Zxid } from "../../../../spec/vocabulary.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, logsOf, snapshotsOf } from "../file-names.ts";
 import { type Job, list } from "../job.ts";
 import type { LoggedTxn, LogReadingEnd } from "../storage-facts.ts";
 import { LogCursor } from "./log-cursor.ts";
-import { follows, LOG_HEADER_BYTES } from "./log-format.ts";
+import { LOG_HEADER_BYTES } from "./log-format.ts";
 import { leapsOver } from "./log-replay.ts";
 import type { ActiveLog } from "./log-writer.ts";
 

@@ -9,7 +9,7 @@
  * might silently lose acknowledged txns.
  */
 import type { Cut } from "../../../../spec/storage/recovery-setup.ts";
-import { formatZxid, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import { follows, formatZxid, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
@@ -22,7 +22,7 @@ import { DamageError, type Job } from "../job.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
 import type { LoggedTxn, ReplayedTxn } from "../storage-facts.ts";
 import { LogCursor } from "./log-cursor.ts";
-import { classifyTail, follows, holdsRecord, isTornHeader, lacksSector } from "./log-format.ts";
+import { classifyTail, holdsRecord, isTornHeader, lacksSector } from "./log-format.ts";
 
 /** Stands for a limit that is unknown or does not exist. */
 const MAX_ZXID = Number.MAX_SAFE_INTEGER as Zxid;

@@ -160,6 +160,7 @@ export class LogWriter {
   release(): void {
     if (this.#stopped) return;
 
+    assert(this.#holds > 0, "Writes to the log are resumed only after they were held back.");
     this.#holds -= 1;
     if (this.#flushWanted) this.flush();
     this.#notifyWaiting();
@@ -309,8 +310,12 @@ export class LogWriter {
   }
 
   #writeNextGroup(): void {
+    assert(!this.#underWay, "Only one write to the log is in progress at a time.");
+
     const { disk, config, environment } = this.#options;
     const group = this.#takeGroup();
+    assert(group.firstZxid > this.#lastWritten, "Transactions reach the log in zxid order.");
+
     const name = this.#file ?? logName(group.firstZxid);
     const bytes = [group.bytes.subarray(0, group.used)];
 
@@ -393,10 +398,16 @@ export class LogWriter {
       return;
     }
 
+    assert(
+      group.firstZxid > this.#durable && group.lastZxid === this.#lastWritten,
+      "A finished write to the log continues the durable part of the present history.",
+    );
+    assert(group.used <= this.unwritten, "Each byte that waits for the log is written only once.");
+
     this.#measureWrite(group, sinceMs, file);
     if (group.bytes.length <= MAX_GROUP_BYTES.value) this.#spare = group.bytes;
     this.#durable = group.lastZxid;
-    this.unwritten = Math.max(0, this.unwritten - group.used);
+    this.unwritten -= group.used;
 
     // This comes before the flush, so that txns appended by the callback join the next group.
     this.#options.appended(group.lastZxid);

@@ -19,6 +19,7 @@ import {
   type SyncPlan,
 } from "../../../../spec/ensemble/sync-plan.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../common/assert.ts";
 import { type Comparison, encodeVerdict } from "../../../common/protocol/quorum/history-end.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
@@ -105,7 +106,7 @@ export class HistorySender {
   readonly #link: HistoryLink;
   readonly #options: HistorySenderOptions;
 
-  /** Where a transfer that takes several turns reads from. At most one of the two is set. */
+  /** Where a transfer that takes several turns reads from. */
   #snapshot: SnapshotSlices | null = null;
   #log: LogStretch | null = null;
 
@@ -204,6 +205,8 @@ export class HistorySender {
   }
 
   #startSnapshot(): void {
+    assert(this.#snapshot === null, "A learner is sent at most one snapshot at a time.");
+
     const zxid = this.#options.lastProcessed();
     this.#options.planChosen("SNAP", zxid);
 
@@ -334,6 +337,8 @@ export class HistorySender {
   }
 
   #finish(): void {
+    assert(this.#snapshot === null, "The transfer of a history never ends within a snapshot.");
+
     this.#isDone = true;
     this.#options.sent();
   }

@@ -14,6 +14,7 @@ import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import {
   type Epoch,
   epochOf,
+  follows,
   MAX_COUNTER,
   makeZxid,
   NO_ZXID,
@@ -207,6 +208,7 @@ export class LeaderBroadcast {
 
   /** A standalone server whose counter is exhausted continues in the next epoch. */
   continueInEpoch(epoch: Epoch): void {
+    assert(this.#links.length === 0, "Only a server without learners changes its epoch by itself.");
     assert(epoch > epochOf(this.#lastProposed), "A new epoch is higher than all earlier ones.");
     this.#lastProposed = makeZxid(epoch, 0);
     this.#lastOfEpoch = makeZxid(epoch, LAST_COUNTER.value);
@@ -328,13 +330,18 @@ export class LeaderBroadcast {
 
   /** Commits everything up to this zxid, which a quorum has logged, as far as the turn has time. */
   #commitUpTo(reached: Zxid): void {
+    assert(reached <= this.#lastProposed, "A quorum has logged only what its leader has proposed.");
+
     let hasCommittedReconfig = false;
     this.#isBehind = false;
 
     while (this.#oldest < this.#outstanding.length) {
       const proposal = this.#outstanding[this.#oldest] as Proposal;
       if (proposal.zxid > reached) break;
-      assert(proposal.zxid > this.#lastCommitted, "Proposals are committed in order, each once.");
+      assert(
+        follows(this.#lastCommitted, proposal.zxid),
+        "Proposals are committed in order, each once, and without gaps.",
+      );
 
       this.#isBehind = this.#options.hasTime?.() === false;
       if (this.#isBehind) break;
@@ -355,6 +362,12 @@ export class LeaderBroadcast {
       }
       this.#options.deliver(proposal);
     }
+
+    // Bytes that were left over would count against the write budget for the rest of the epoch.
+    assert(
+      this.outstandingCount > 0 || this.#outstandingBytes === 0,
+      "Committed proposals no longer count towards the memory of pending writes.",
+    );
 
     // The txns after a reconfig need only a quorum of the new configuration. That quorum may have
     // acknowledged them already, and then no further ack would come to commit them.

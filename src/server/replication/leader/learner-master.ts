@@ -262,10 +262,14 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
       forward: () => {
+        assert(!learner.forwarded, "A learner is registered for new transactions only once.");
         learner.forwarded = true;
         this.forward(handler);
       },
-      sent: () => handler.chart.send({ type: "HISTORY_SENT" }),
+      sent: () => {
+        assert(learner.forwarded, "A learner gets all transactions after its transferred history.");
+        handler.chart.send({ type: "HISTORY_SENT" });
+      },
       broken: (reason) => handler.closed(reason),
       scheduleMore: () =>
         charts.timers.set(`learner.${handler.link.socket}:history`, 0, () =>

@@ -8,7 +8,8 @@
  * acknowledges NEWLEADER. Everything else waits for UPTODATE, and is then passed to
  * `LearnerBroadcast`.
  */
-import { counterOf, epochOf, type Zxid } from "../../../../spec/vocabulary.ts";
+import { follows, type Zxid } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../common/assert.ts";
 
 export interface HistoryEntry {
   readonly zxid: Zxid;
@@ -129,6 +130,8 @@ export class LearnerHistory {
    * find them (ZOOKEEPER-4394, -4685).
    */
   logCommitted(): void {
+    assert(this.#loggingUpTo === null, "A leader's history is logged only once.");
+
     const ready = this.#waiting.slice(0, this.#committed);
     this.#waiting = this.#waiting.slice(this.#committed);
     this.#committed = 0;
@@ -161,17 +164,14 @@ export class LearnerHistory {
    * of the first ones are committed.
    */
   takeRest(): { readonly entries: readonly HistoryEntry[]; readonly committed: number } {
+    assert(
+      this.#loggingUpTo === null,
+      "A follower or observer begins to serve only when its leader's history is durable.",
+    );
+
     const rest = { entries: this.#waiting, committed: this.#committed };
     this.#waiting = [];
     this.#committed = 0;
     return rest;
   }
-}
-
-/**
- * Whether `next` can be the txn after `last`: the next of the epoch, or the first of a later one.
- */
-function follows(last: Zxid, next: Zxid): boolean {
-  if (next === last + 1) return true;
-  return epochOf(next) > epochOf(last) && counterOf(next) === 1;
 }
