@@ -1,9 +1,10 @@
 /**
  * The mode of `npm run bench` that measures speed. It puts load on real server processes over real
- * sockets, and reports the results as tables, JSON and a page. With `--peer`, other systems get
- * the same load: Apache ZooKeeper as it comes and tuned, or another checkout.
+ * sockets, and reports the results as tables, JSON and a page. With `--peer`, Apache ZooKeeper gets
+ * the same load, as it comes and tuned.
  */
 import { writeFileSync } from "node:fs";
+import { systemOf } from "../harness/processes/system.ts";
 import { UsageError } from "../src/cli/command-line.ts";
 import { writeJsonFile } from "../src/cli/json-files.ts";
 import { HAS_USAGE, NO_USAGE } from "./load/process-usage.ts";
@@ -16,7 +17,7 @@ import { BenchResult, OURS, thisMachine } from "./results.ts";
 import { estimateSeconds, generatorCheck, generatorNote, runAll } from "./run.ts";
 import { type Scenario, selectScenarios } from "./scenarios.ts";
 import { apacheSystems } from "./systems/apache.ts";
-import { type System, zoetrope } from "./systems/system.ts";
+import { type MeasuredSystem, zoetrope } from "./systems/system.ts";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
@@ -70,18 +71,17 @@ export async function writeResult(
 
 /** Our system, followed by those that `--peer` asks for, if any. */
 function systemsOf(
-  { peer, serverBuild, slowdown, tls }: MeasureOptions,
+  { peer, serverBuild, slowdown }: MeasureOptions,
   profileDir: string | null,
-): System[] {
+): MeasuredSystem[] {
   const ours = zoetrope(CHECKOUT, {
     name: OURS,
     profileDir,
     build: serverBuild,
     slowdown,
   });
-  if (peer === null) return [ours];
-  if (peer === "zookeeper") return [ours, ...apacheSystems({ tls })];
-  return [ours, zoetrope(peer, { name: "peer" })];
+  const other = systemOf({ peer });
+  return other.kind === "apache" ? [ours, ...apacheSystems(other)] : [ours];
 }
 
 function say(line: string): void {

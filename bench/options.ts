@@ -1,6 +1,7 @@
 /** The command line of `npm run bench`, and the options of each of its modes. */
 
 import { Option } from "@commander-js/extra-typings";
+import { peerOption } from "../harness/processes/system.ts";
 import {
   commaList,
   commandLine,
@@ -49,8 +50,8 @@ export interface MeasureOptions {
   /** Parts of scenario names; empty: all scenarios of the set. */
   readonly only: readonly string[];
 
-  /** "zookeeper", the directory of another checkout, or null for no comparison. */
-  readonly peer: string | null;
+  /** The value of `--peer`; undefined for no comparison. */
+  readonly peer: string | undefined;
 
   readonly rounds: number;
   readonly seconds: number;
@@ -165,10 +166,7 @@ export const command = commandLine(
       "requests each, and 100 % reads",
     commaList,
   )
-  .option(
-    "--peer <zookeeper|dir>",
-    "take turns with Apache ZooKeeper, as it comes and tuned, or with another checkout",
-  )
+  .addOption(peerOption("take turns with these servers, as they come and tuned"))
   .option(
     "--rounds <n>",
     `runs of each load, of which the median is shown; default: ${ROUNDS}`,
@@ -214,7 +212,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     return { kind: "compare", against, loads: [...new Set(loads)], minutes, ...common };
   }
 
-  const { peer = null, profile = false, tls = false, generatorCheck = false } = given;
+  const { peer, profile = false, tls = false, generatorCheck = false } = given;
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
   const { set = "standard", rounds = ROUNDS, seconds = SECONDS } = given;
 

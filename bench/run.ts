@@ -15,7 +15,7 @@ import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
 import type { Measurement } from "./results.ts";
 import type { EventScenario, LoadScenario, Scenario } from "./scenarios.ts";
 import { type Running, SteadyLoad } from "./steady-load.ts";
-import { type System, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
+import { type MeasuredSystem, startSystem, stopSystem, tlsSettings } from "./systems/system.ts";
 
 /** Estimates for the progress display: the time around each run, and the runs of a warm-up. */
 const AROUND_SECONDS = 0.6;
@@ -49,7 +49,7 @@ export function estimateSeconds(
 /** Runs all scenarios. One that fails is reported and sets the process's exit code to 1. */
 export async function runAll(
   scenarios: readonly Scenario[],
-  systems: readonly System[],
+  systems: readonly MeasuredSystem[],
   options: RunOptions,
   progress: Progress,
 ): Promise<Measurement[]> {
@@ -70,12 +70,12 @@ export async function runAll(
  * other activity on the machine affects all equally.
  */
 class LoadGroup {
-  readonly #systems: readonly System[];
+  readonly #systems: readonly MeasuredSystem[];
   readonly #options: RunOptions;
   readonly #progress: Progress;
   readonly #measured: Measurement[] = [];
 
-  constructor(systems: readonly System[], options: RunOptions, progress: Progress) {
+  constructor(systems: readonly MeasuredSystem[], options: RunOptions, progress: Progress) {
     this.#systems = systems;
     this.#options = options;
     this.#progress = progress;
@@ -156,7 +156,7 @@ class LoadGroup {
 
 async function runEvents(
   events: readonly EventScenario[],
-  systems: readonly System[],
+  systems: readonly MeasuredSystem[],
   options: RunOptions,
   progress: Progress,
 ): Promise<Measurement[]> {
@@ -164,7 +164,10 @@ async function runEvents(
   const seeds = new SeedSnapshots(dataDir);
   const seed = (nodes?: number) => seeds.get(nodes);
 
-  const measure = async (scenario: EventScenario, system: System): Promise<Measurement[]> => {
+  const measure = async (
+    scenario: EventScenario,
+    system: MeasuredSystem,
+  ): Promise<Measurement[]> => {
     progress.beginStep(`${scenario.title} · ${system.name}`);
     try {
       const measurement = await EVENTS[scenario.name]({ system, scenario, dataDir, seed });

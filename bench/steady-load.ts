@@ -8,7 +8,7 @@ import { measurementOf } from "./measurement.ts";
 import { chartStepsOf, stallsOf, watchStalls } from "./probe/probe-client.ts";
 import type { LoadMeasurement, Stalls, WarmUp } from "./results.ts";
 import type { LoadScenario } from "./scenarios.ts";
-import { purgeOldFiles, type System } from "./systems/system.ts";
+import { type MeasuredSystem, purgeOldFiles } from "./systems/system.ts";
 import { isWarm, MAX_WARM_UP_RUNS, type WarmUpRun } from "./warm-up.ts";
 
 /** The start of each run is not measured, because the servers' queues are still filling. */
@@ -16,7 +16,7 @@ export const RAMP_MS = 300;
 
 /** A system with the ensemble that was started for it. */
 export interface Running {
-  readonly system: System;
+  readonly system: MeasuredSystem;
   readonly ensemble: Ensemble;
 }
 

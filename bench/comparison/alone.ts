@@ -4,7 +4,7 @@ import { formatTable } from "../../src/cli/table.ts";
 import { median } from "../measurement.ts";
 import { inUnit } from "../report/table.ts";
 import { thisMachine } from "../results.ts";
-import type { System } from "../systems/system.ts";
+import type { MeasuredSystem } from "../systems/system.ts";
 import { figuresOf, GROUPS, type Observed } from "./figures.ts";
 import { type PassOptions, passesOf } from "./pass.ts";
 
@@ -12,7 +12,7 @@ const PASSES = 3;
 
 /** Writes the figures as JSON to `out`, and returns them as text for a terminal. */
 export async function measureAlone(
-  system: System,
+  system: MeasuredSystem,
   options: PassOptions,
   out: string,
 ): Promise<string> {

@@ -8,13 +8,13 @@ import type { Target } from "../load/jobs/job.ts";
 import { SESSION_TIMEOUT_MS } from "../load/load-session.ts";
 import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { LoadGenerator, runLoad } from "../load/run-load.ts";
-import { purgeOldFiles, type System, startSystem } from "../systems/system.ts";
+import { type MeasuredSystem, purgeOldFiles, startSystem } from "../systems/system.ts";
 import type { Observed } from "./figures.ts";
 import { BYSTANDERS, LOADS, type LoadName, SERVERS, UNREAD_NODES } from "./loads.ts";
 import { measureFreeShare } from "./machine.ts";
 
 /** The two revisions that are compared, or something about each. */
-export interface Sides<T = System> {
+export interface Sides<T = MeasuredSystem> {
   readonly now: T;
   readonly before: T;
 }
@@ -47,7 +47,7 @@ const SETTINGS = [
  * loads, a pass takes about 12 s for each system.
  * @throws Error if servers do not start, or refuse requests
  */
-export async function* passesOf(systems: readonly System[], options: PassOptions) {
+export async function* passesOf(systems: readonly MeasuredSystem[], options: PassOptions) {
   for (;;) yield* passesUntilElection(systems, options);
 }
 
@@ -56,7 +56,7 @@ export async function* passesOf(systems: readonly System[], options: PassOptions
  * an election ends this: the sessions that were meant for followers could then be on a leader.
  * The pass with the election counts, because a revision that loses its leader under load is slower.
  */
-async function* passesUntilElection(systems: readonly System[], options: PassOptions) {
+async function* passesUntilElection(systems: readonly MeasuredSystem[], options: PassOptions) {
   const { loads, dataDir, maySkip } = options;
   const ensembles = await Promise.all(systems.map((system) => start(system, SERVERS, dataDir)));
 
@@ -95,14 +95,17 @@ async function leadersOf(ensembles: readonly Ensemble[]): Promise<string> {
   return leaders.map(({ id }) => id).join();
 }
 
-function start(system: System, servers: number, dataDir: string | null): Promise<Ensemble> {
+function start(system: MeasuredSystem, servers: number, dataDir: string | null): Promise<Ensemble> {
   // With an IPC channel, a server ends when this process does, even if that is killed.
   const launcher: Launcher = (configFile) => ({ ...system.launcher(configFile), ipc: true });
 
   return startSystem({ ...system, launcher }, { servers, settings: SETTINGS, parentDir: dataDir });
 }
 
-async function measureStart(system: System, dataDir: string | null): Promise<Observed["start"]> {
+async function measureStart(
+  system: MeasuredSystem,
+  dataDir: string | null,
+): Promise<Observed["start"]> {
   await using standalone = await start(system, 1, dataDir);
   const { pid } = standalone.server(1);
   return { cpuMs: cpuSeconds(pid) * 1000, bytes: residentBytes(pid) };

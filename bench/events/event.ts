@@ -12,11 +12,11 @@ import type { Work } from "../load/requests.ts";
 import { runLoad } from "../load/run-load.ts";
 import type { EventMeasurement, Figure, Unit } from "../results.ts";
 import type { EventScenario } from "../scenarios.ts";
-import { type System, startSystem, stopSystem } from "../systems/system.ts";
+import { type MeasuredSystem, startSystem, stopSystem } from "../systems/system.ts";
 
 export interface EventContext {
   /** The kind of servers to measure, such as Zoetrope or Apache ZooKeeper. */
-  readonly system: System;
+  readonly system: MeasuredSystem;
   readonly scenario: EventScenario;
 
   /** Directory for the servers' data. */

@@ -4,15 +4,10 @@
  */
 
 import { execaSync } from "execa";
-import {
-  apacheClassPath,
-  apacheTlsClassPath,
-  apacheVersion,
-} from "../../harness/processes/installed.ts";
 import { apacheLauncher } from "../../harness/processes/launch.ts";
-import { UsageError } from "../../src/cli/command-line.ts";
+import type { System } from "../../harness/processes/system.ts";
 import { APACHE, APACHE_TUNED } from "../results.ts";
-import type { System } from "./system.ts";
+import type { MeasuredSystem } from "./system.ts";
 
 /** The heap that zkServer.sh sets. */
 const AS_IT_COMES = ["-Xmx1000m"];
@@ -47,26 +42,15 @@ function smallHeap(nodes: number): string[] {
   return [`-Xmx${mib}m`, "-Xmn12m", "-XX:+UseSerialGC"];
 }
 
-/** @throws UsageError if Apache ZooKeeper, or a library that it needs for TLS, is not installed */
-export function apacheSystems({ tls }: { readonly tls: boolean }): System[] {
-  const classPath = tls ? apacheTlsClassPath : apacheClassPath;
-  if (classPath === null) {
-    throw new UsageError(
-      "Apache ZooKeeper is not installed here (Debian: zookeeper; or set ZOOKEEPER_HOME).",
-    );
-  }
-
-  const { failed, stderr } = execaSync("java", ["-version"], { reject: false });
-  if (failed) throw new UsageError("Apache ZooKeeper needs Java. Put a working java in the PATH.");
-
-  const java = /version "(.+?)"/.exec(stderr)?.[1];
-  const [release, runtime] = [apacheVersion, java].map((it) => it ?? "of unknown version");
-  const title = `Apache ZooKeeper ${release}, Java ${runtime}`;
+/** The two ways in which the bench runs this release. */
+export function apacheSystems({ name, classPath }: System): MeasuredSystem[] {
+  const java = /version "(.+?)"/.exec(execaSync("java", ["-version"]).stderr)?.[1];
+  const title = `${name}, Java ${java ?? "of unknown version"}`;
 
   const withFlags = (flags: readonly string[]) =>
     apacheLauncher([...flags, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath);
 
-  const tuned = (heap: readonly string[]): System => ({
+  const tuned = (heap: readonly string[]): MeasuredSystem => ({
     name: APACHE_TUNED,
     title: `${title} with ${[...heap, ...TUNED_SETTINGS].join(" ")}`,
     launcher: withFlags([...heap, ...TUNED_SETTINGS]),

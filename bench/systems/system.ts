@@ -16,26 +16,23 @@ import {
   type EnsembleOptions,
   startEnsemble,
 } from "../../harness/processes/ensemble.ts";
-import { entryOf, type Launcher, zoetropeLauncher } from "../../harness/processes/launch.ts";
+import { entryOf, zoetropeLauncher } from "../../harness/processes/launch.ts";
+import type { System } from "../../harness/processes/system.ts";
 import { syncDirectory } from "../../src/host/disk/directories.ts";
 import { listFiles } from "../../src/host/disk/directory-listing.ts";
 import { logsOf, snapshotsOf } from "../../src/server/persistence/file-names.ts";
 import { planPurge } from "../../src/server/persistence/purge.ts";
 
-export interface System {
-  /** Short name for tables. */
-  readonly name: string;
-
+/** A `System` with what only the bench needs. Its `name` is a short one, for tables. */
+export interface MeasuredSystem extends Pick<System, "name" | "launcher"> {
   /** Name with version, for the results. */
   readonly title: string;
 
   /** For a system with the probe: the same without it, as users start it. */
-  readonly unprobed?: System;
+  readonly unprobed?: MeasuredSystem;
 
   /** For a system with a fixed heap: the same with a heap that fits this many small znodes. */
-  readonly withHeapFor?: (nodes: number) => System;
-
-  readonly launcher: Launcher;
+  readonly withHeapFor?: (nodes: number) => MeasuredSystem;
 }
 
 export const START_TIMEOUT_MS = 240_000;
@@ -46,7 +43,7 @@ const SETTINGS = ["tickTime=2000", "initLimit=10", "syncLimit=5", "maxClientCnxn
 
 /** Starts an ensemble of the system's servers, with the settings that all systems share. */
 export function startSystem(
-  { launcher }: System,
+  { launcher }: MeasuredSystem,
   { settings = [], ...options }: EnsembleOptions,
 ): Promise<Ensemble> {
   return startEnsemble({
@@ -118,7 +115,7 @@ export interface ZoetropeOptions {
 }
 
 /** Zoetrope from a checkout or a build: this one, or another one for comparison. */
-export function zoetrope(checkout: string, options: ZoetropeOptions = {}): System {
+export function zoetrope(checkout: string, options: ZoetropeOptions = {}): MeasuredSystem {
   const { profileDir = null, slowdown = null, probe = true } = options;
   const directory = resolve(checkout);
   const build = resolve(options.build ?? join(directory, "build"));
@@ -160,7 +157,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Syste
  * A bare socket loop in Node that answers reads with constant replies: the cost of the platform
  * itself.
  */
-export function bareSocket(): System {
+export function bareSocket(): MeasuredSystem {
   const main = fileURLToPath(new URL("./bare-socket-server.js", import.meta.url));
   return {
     name: "bare-socket",

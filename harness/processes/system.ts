@@ -9,7 +9,7 @@ import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { inCheckout } from "../checkout.ts";
-import { apacheVersion } from "./installed.ts";
+import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "./installed.ts";
 import {
   apacheLauncher,
   entryOf,
@@ -28,6 +28,9 @@ export interface System {
   readonly kind: ServerKind;
   readonly launcher: Launcher;
 
+  /** Set for a release of Apache ZooKeeper, for tools that start it with their own JVM options. */
+  readonly classPath?: string;
+
   /** Whether another program stands between this process and the server. */
   readonly isWrapped: boolean;
 
@@ -37,7 +40,7 @@ export interface System {
 
 /** The values of `SYSTEM_OPTIONS`. */
 export interface SystemOptions {
-  readonly peer?: string;
+  readonly peer?: string | undefined;
   readonly serverBuild?: string;
   readonly command?: string;
   readonly image?: string;
@@ -48,12 +51,17 @@ const CONFIG = "{config}";
 const IN_AN_IMAGE = `zkServer.sh start-foreground ${CONFIG}`;
 const VERSION = /^\d+\.\d+\.\d+$/;
 
-export const SYSTEM_OPTIONS = {
-  peer: new Option(
+/** The option `--peer` of all tools. `systemOf` resolves its value. */
+export function peerOption(purpose = "the servers to test instead of Zoetrope's") {
+  return new Option(
     "--peer <system>",
-    "the servers to test: zoetrope (default); a version of Apache ZooKeeper, such as 3.9.3, " +
-      "which is downloaded; or apache: the one in ZOOKEEPER_HOME, or Debian's",
-  ).conflicts(["command", "image"]),
+    `${purpose}: a version of Apache ZooKeeper, such as 3.9.3, which is downloaded; or ` +
+      "zookeeper: the one in ZOOKEEPER_HOME, or Debian's",
+  );
+}
+
+export const SYSTEM_OPTIONS = {
+  peer: peerOption().conflicts(["command", "image"]),
   serverBuild: new Option("--server-build <dir>", "run the servers from this build of Zoetrope")
     .argParser(buildIn)
     .conflicts(["command", "image"]),
@@ -108,34 +116,35 @@ export function systemOf({
   if (serverBuild !== undefined) {
     throw new UsageError("--server-build is only for Zoetrope's servers.");
   }
-  if (VERSION.test(peer)) {
-    return {
-      ...common,
-      name: `Apache ZooKeeper ${peer}`,
-      launcher: apacheLauncher(undefined, fetchRelease(peer)),
-    };
-  }
 
-  if (peer !== "apache" && peer !== "zookeeper") {
+  const { version, classPath } = apacheRelease(peer);
+  const launcher = apacheLauncher(undefined, classPath);
+  return { ...common, name: `Apache ZooKeeper ${version}`, classPath, launcher };
+}
+
+/** The release of Apache ZooKeeper that a value of `--peer` names. */
+function apacheRelease(peer: string): { readonly version: string; readonly classPath: string } {
+  if (!VERSION.test(peer) && peer !== "zookeeper" && peer !== "apache") {
     throw new UsageError(
-      `--peer takes zoetrope, apache, or a version such as 3.9.3, and not "${peer}".`,
+      `--peer takes zoetrope, zookeeper, or a version such as 3.9.3, and not "${peer}".`,
     );
   }
+  if (execaSync("java", ["-version"], { reject: false }).failed) {
+    throw new UsageError("Apache ZooKeeper needs Java. Put a working java in the PATH.");
+  }
+  if (VERSION.test(peer)) return { version: peer, classPath: fetchRelease(peer) };
 
-  if (apacheVersion === null) {
+  const classPath = apacheTlsClassPath ?? apacheClassPath;
+  if (classPath === null) {
     throw new UsageError(
       "Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.9.7",
     );
   }
-  return { ...common, name: `Apache ZooKeeper ${apacheVersion}`, launcher: apacheLauncher() };
+  return { version: apacheVersion ?? "of unknown version", classPath };
 }
 
 /** Downloads a release of Apache ZooKeeper unless it is cached. Returns its class path. */
 function fetchRelease(version: string): string {
-  if (execaSync("java", ["-version"], { reject: false }).failed) {
-    throw new UsageError("Apache ZooKeeper needs Java, which is not installed.");
-  }
-
   const { failed, stdout, stderr } = execaSync(inCheckout(".ci/fetch-apache"), [version], {
     reject: false,
   });

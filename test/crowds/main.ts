@@ -5,9 +5,9 @@
  * cases.ts has the cases, run-case.ts runs one on real servers, and verdict.ts judges it.
  */
 
-import { Option } from "@commander-js/extra-typings";
 import { straceLacks } from "../../harness/processes/disk/strace.ts";
 import { apacheClassPath } from "../../harness/processes/installed.ts";
+import { peerOption, type System, systemOf } from "../../harness/processes/system.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { type Case, MAX_WAIT_MS } from "./case.ts";
@@ -42,16 +42,12 @@ const command = commandLine(
   .option("--from <seed>", "the seed of the first drawn crowd", integer(0), 1)
   .option("--named", "run all named cases, also together with --runs")
   .option("--list", "only describe the cases, and their known faults")
-  .addOption(
-    new Option("--peer <system>", "the servers to test; zookeeper needs ZOOKEEPER_HOME")
-      .choices(["zoetrope", "zookeeper"])
-      .default("zoetrope"),
-  )
+  .addOption(peerOption())
   .option("--logs", "print the servers' logs");
 
 const MEANING_OF_WAITS = {
   zoetrope: "A wait is the CPU time of the server's main thread until a bystander is answered.",
-  zookeeper:
+  apache:
     "A wait is the CPU time of all threads of the JVM until a bystander is answered, but at\n" +
     "most the real time. With the compiler and the garbage collector, it is an upper bound.",
 };
@@ -68,13 +64,11 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
     return 0;
   }
 
-  if (peer === "zookeeper" && apacheClassPath === null) {
-    throw new UsageError("Apache ZooKeeper is missing: export ZOOKEEPER_HOME=$(.ci/fetch-apache)");
-  }
+  const system = systemOf({ peer });
   const lack = cases.some(({ syncMs }) => syncMs !== undefined) ? straceLacks() : null;
   if (lack !== null) throw new UsageError(`A case with a slow disk needs strace, but ${lack}.`);
 
-  print(MEANING_OF_WAITS[peer]);
+  print(MEANING_OF_WAITS[system.kind]);
 
   const namesByResult: Record<Verdict["result"], string[]> = {
     ok: [],
@@ -85,10 +79,10 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   for (const [index, testCase] of cases.entries()) {
     print(`\n[${index + 1}/${cases.length}] ${testCase.name}: ${testCase.what}`);
 
-    let outcome = await attempt(testCase, { peer, logs });
-    if (outcome.result === "UNJUDGED") outcome = await attempt(testCase, { peer, logs });
+    let outcome = await attempt(testCase, system, { logs });
+    if (outcome.result === "UNJUDGED") outcome = await attempt(testCase, system, { logs });
 
-    const isThrottled = testCase.cpuShare !== undefined && peer === "zoetrope";
+    const isThrottled = testCase.cpuShare !== undefined && system.kind === "zoetrope";
     const isExcused =
       isThrottled &&
       outcome.result === "FAIL" &&
@@ -108,13 +102,13 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
 /** Runs the case once, and prints its verdict. */
 async function attempt(
   testCase: Case,
-  { peer, logs }: { readonly peer: string; readonly logs: boolean | undefined },
+  system: System,
+  { logs }: { readonly logs: boolean | undefined },
 ): Promise<{ readonly result: Verdict["result"]; readonly observation: Observation }> {
-  const isApache = peer === "zookeeper";
-  const outcome = await runCase(testCase, isApache ? "apache" : "zoetrope");
+  const outcome = await runCase(testCase, system);
   if (logs) print(outcome.logs);
 
-  const knownFault = isApache ? undefined : testCase.knownFault;
+  const knownFault = system.kind === "apache" ? undefined : testCase.knownFault;
   const { result, harm } = judge({ ...testCase, knownFault }, outcome.observation);
   const figures = `${outcome.seconds.toFixed(1)} s; ${summarize(testCase, outcome.observation)}`;
   print(`${result.padEnd(4)}  ${figures}`);
@@ -125,9 +119,7 @@ async function attempt(
     notes.push(`Known fault${result === "ok" ? ", which did not show" : ""}: ${knownFault.what}`);
   }
   if (result !== "ok") {
-    notes.push(
-      `To run it again: ${COMMAND} ${testCase.name}${isApache ? " --peer zookeeper" : ""}`,
-    );
+    notes.push(`To run it again: ${COMMAND} ${[testCase.name, ...system.args].join(" ")}`);
   }
   for (const note of notes) print(`      ${note}`);
 
@@ -138,7 +130,7 @@ async function overloadsApacheToo(testCase: Case, ours: Observation): Promise<bo
   if (apacheClassPath === null) return false;
 
   print("The servers were throttled, so the same case runs on Apache ZooKeeper:");
-  const { observation } = await attempt(testCase, { peer: "zookeeper", logs: false });
+  const { observation } = await attempt(testCase, systemOf({ peer: "zookeeper" }), { logs: false });
   return isNoWorse(testCase, ours, observation);
 }
 

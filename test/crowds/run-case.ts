@@ -4,9 +4,9 @@ import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
 import { CpuAdjustedClock } from "../../harness/processes/cpu-adjusted-clock.ts";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
-import type { ServerKind } from "../../harness/processes/launch.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import type { System } from "../../harness/processes/system.ts";
 import { sleep } from "../../harness/processes/until.ts";
 import { Bystanders } from "./bystanders.ts";
 import type { Case, LoadReport, Target } from "./case.ts";
@@ -32,10 +32,10 @@ export interface Outcome {
   readonly logs: string;
 }
 
-export async function runCase(testCase: Case, kind: ServerKind): Promise<Outcome> {
+export async function runCase(testCase: Case, system: System): Promise<Outcome> {
   const [adminPort, metricsPort] = (await freePorts(2)) as [number, number];
   using secure = testCase.tls ? await SecurePorts.reserve(testCase.servers) : null;
-  await using ensemble = await startServers(testCase, kind, { adminPort, metricsPort }, secure);
+  await using ensemble = await startServers(testCase, system, { adminPort, metricsPort }, secure);
 
   return await observe(testCase, ensemble, { adminPort, metricsPort }, secure);
 }

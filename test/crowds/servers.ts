@@ -8,13 +8,9 @@ import {
 } from "../../bench/load/process-usage.ts";
 import { delaySyncs } from "../../harness/processes/disk/strace.ts";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
-import {
-  apacheLauncher,
-  type Launcher,
-  type ServerKind,
-  zoetropeLauncher,
-} from "../../harness/processes/launch.ts";
+import { apacheLauncher, type Launcher, zoetropeLauncher } from "../../harness/processes/launch.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import type { System } from "../../harness/processes/system.ts";
 import type { Case, Target } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
 import type { SecurePorts } from "./secure-ports.ts";
@@ -38,7 +34,7 @@ type HttpPorts = Pick<Target, "adminPort" | "metricsPort">;
 
 export function startServers(
   testCase: Case,
-  kind: ServerKind,
+  system: System,
   httpPorts: HttpPorts,
   securePorts: SecurePorts | null,
 ): Promise<Ensemble> {
@@ -48,13 +44,13 @@ export function startServers(
   // Only a case that asks for a slow disk should depend on the disk.
   const disk = `forceSync=${syncMs === undefined ? "no" : "yes"}`;
   const launcher: Launcher = (configFile) => {
-    const launch = containerLauncher(kind, testCase)(configFile);
+    const launch = containerLauncher(system, testCase)(configFile);
     return syncMs === undefined ? launch : delaySyncs(launch, syncMs);
   };
 
   return startEnsemble({
     servers,
-    kind,
+    kind: system.kind,
     observers: observer === undefined ? [] : [observer],
     settings: [
       ...SETTINGS,
@@ -64,7 +60,7 @@ export function startServers(
       ...settings,
     ],
     ownSettings: ({ id }) => securePorts?.settingsOf(id) ?? [],
-    ...(isInContainer && { launcher }),
+    launcher: isInContainer ? launcher : system.launcher,
   });
 }
 
@@ -83,17 +79,18 @@ function httpSettings({ adminPort, metricsPort }: HttpPorts): string[] {
  * A real container needs privileges. So the server is only told of the limit, and chooses its heap
  * and its budgets as it would in a container. The oracle then compares its peak with the limit.
  */
-function containerLauncher(kind: ServerKind, { memoryLimit, settings }: Case): Launcher {
+function containerLauncher({ kind, classPath }: System, { memoryLimit, settings }: Case): Launcher {
   const { bytes } = memoryLimit;
 
   if (kind === "apache") {
     // Apache ZooKeeper reads jute.maxbuffer only from a system property.
     const properties = settings.filter((line) => line.startsWith("jute."));
-    return apacheLauncher([
+    const jvmArgs = [
       `-XX:MaxRAM=${bytes}`,
       `-XX:MaxRAMPercentage=${JAVA_HEAP_PERCENT}`,
       ...properties.map((line) => `-D${line}`),
-    ]);
+    ];
+    return apacheLauncher(jvmArgs, classPath);
   }
 
   return zoetropeLauncher({

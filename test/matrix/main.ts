@@ -8,7 +8,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Option } from "@commander-js/extra-typings";
 import { openssl } from "../../harness/processes/certificates.ts";
-import { apacheTlsClassPath, apacheVersion } from "../../harness/processes/installed.ts";
+import { apacheTlsClassPath } from "../../harness/processes/installed.ts";
+import { peerOption, systemOf } from "../../harness/processes/system.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { STEP_LIMIT_MS } from "./conversation.ts";
 import { DEPLOYMENTS, featuresInUse } from "./deployments.ts";
@@ -43,23 +44,18 @@ const command = commandLine(
       DEPLOYMENTS.map(({ name }) => name),
     ),
   )
-  .addOption(
-    new Option("--peer <system>", "the servers to test; zookeeper needs ZOOKEEPER_HOME")
-      .choices(["zoetrope", "zookeeper"])
-      .default("zoetrope"),
-  )
+  .addOption(peerOption())
   .option("--publish", `run the whole matrix, and write its table into ${PAGE}`);
 
 await runTool(command, async (names, options) => {
-  const kind = options.peer === "zookeeper" ? "apache" : "zoetrope";
+  const system = systemOf(options);
   const libraries = names.length === 0 ? LIBRARIES : [...new Set(names)].map(libraryNamed);
   const deployments = DEPLOYMENTS.filter(({ name }) => options.deployments?.includes(name) ?? true);
 
   const isWhole = libraries.length === LIBRARIES.length && options.deployments === undefined;
-  if (options.publish && !(isWhole && kind === "zoetrope")) {
+  if (options.publish && !(isWhole && system.kind === "zoetrope")) {
     throw new UsageError("--publish needs the whole matrix on Zoetrope. Give no other argument.");
   }
-  if (kind === "apache" && apacheTlsClassPath === null) throw new UsageError(APACHE_IS_MISSING);
   if (!openssl) throw new UsageError("openssl is missing. It makes the certificates for TLS.");
 
   const scratch = mkdtempSync(join(tmpdir(), "zoetrope-matrix-"));
@@ -74,14 +70,14 @@ await runTool(command, async (names, options) => {
     const { name, features } = deployment;
     print(`\n[${index + 1}/${deployments.length}] Deployment ${name}: ${features.join(", ")}`);
     const cells = rows.map((row) => ({ ...row, features: featuresInUse(deployment, row) }));
-    const results = await judge({ kind, deployment, cells, secrets: scratch, report: print });
+    const results = await judge({ system, deployment, cells, secrets: scratch, report: print });
 
     for (const [position, row] of rows.entries()) {
       const result = results[position]!;
       row.results.push(result);
       if (result === PASSED) continue;
 
-      const replay = `${COMMAND} ${row.name} --deployments ${name} --peer ${options.peer}`;
+      const replay = [COMMAND, row.name, "--deployments", name, ...system.args].join(" ");
       problems.push(`${row.name} in ${name} ${result}. To run it again: ${replay}`);
     }
   }
@@ -118,13 +114,14 @@ async function prepareRows(libraries: readonly Library[], scratch: string) {
 async function judge(run: DeploymentRun): Promise<string[]> {
   const failures = await runDeployment(run);
 
-  const needsComparison = failures.size > 0 && run.kind === "zoetrope";
+  const needsComparison = failures.size > 0 && run.system.kind === "zoetrope";
   let apacheFailures: typeof failures | null = null;
   if (needsComparison && apacheTlsClassPath === null) {
     print(`It is not known whose fault this is. ${APACHE_IS_MISSING}`);
   } else if (needsComparison) {
-    print(`The failed cells on Apache ZooKeeper ${apacheVersion}:`);
-    apacheFailures = await runDeployment({ ...run, kind: "apache", cells: [...failures.keys()] });
+    const system = systemOf({ peer: "zookeeper" });
+    print(`The failed cells on ${system.name}:`);
+    apacheFailures = await runDeployment({ ...run, system, cells: [...failures.keys()] });
   }
 
   return run.cells.map((cell) => {

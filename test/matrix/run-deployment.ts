@@ -1,12 +1,12 @@
 /** Runs the cells of one deployment, one after the other on the same servers. */
 
-import type { ServerKind } from "../../harness/processes/launch.ts";
+import type { System } from "../../harness/processes/system.ts";
 import { type Cell, converse, converseReadOnly, FailedStep } from "./conversation.ts";
 import type { Deployment } from "./deployments.ts";
 import { Servers } from "./servers.ts";
 
 export interface DeploymentRun {
-  readonly kind: ServerKind;
+  readonly system: System;
   readonly deployment: Deployment;
   readonly cells: readonly Cell[];
   readonly secrets: string;
@@ -15,8 +15,8 @@ export interface DeploymentRun {
 
 /** Returns the cells that have failed. */
 export async function runDeployment(run: DeploymentRun): Promise<Map<Cell, FailedStep>> {
-  const { kind, deployment, cells, secrets, report } = run;
-  await using servers = await Servers.start(kind, deployment.features, secrets);
+  const { system, deployment, cells, secrets, report } = run;
+  await using servers = await Servers.start(system, deployment.features, secrets);
   const failures = new Map<Cell, FailedStep>();
 
   async function attempt(cell: Cell, label: string, talk: typeof converse): Promise<void> {

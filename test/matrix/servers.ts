@@ -7,6 +7,7 @@ import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.t
 import { apacheLauncher, type ServerKind } from "../../harness/processes/launch.ts";
 import { freePorts, HOST } from "../../harness/processes/ports.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import type { System } from "../../harness/processes/system.ts";
 import { until } from "../../harness/processes/until.ts";
 import type { Feature } from "./deployments.ts";
 
@@ -49,7 +50,7 @@ export class Servers implements AsyncDisposable {
   readonly #ensemble: Ensemble;
 
   static async start(
-    kind: ServerKind,
+    { kind, classPath }: System,
     features: readonly Feature[],
     secrets: string,
   ): Promise<Servers> {
@@ -69,7 +70,7 @@ export class Servers implements AsyncDisposable {
       observers: hasObserver ? [OBSERVER_ID] : [],
       settings: [...SETTINGS, ...features.flatMap((feature) => settingsOf(feature, kind, secrets))],
       ownSettings: ({ id }) => (hasSecurePort ? [`secureClientPort=${securePorts[id - 1]}`] : []),
-      ...(kind === "apache" && { launcher: apacheLauncher(jvmArgs) }),
+      ...(kind === "apache" && { launcher: apacheLauncher(jvmArgs, classPath) }),
     });
 
     const entry = hasObserver ? ensemble.server(OBSERVER_ID) : (await ensemble.followers())[0]!;
