@@ -28,6 +28,11 @@ export function inCheckout(path: string): string {
   return fileURLToPath(new URL(path, ROOT));
 }
 
+/** The file that the compiler writes for a source, without bundling it. */
+export function compiledFileOf(source: string): string {
+  return `build/${source.replace(/\.ts$/, ".js")}`;
+}
+
 /** The parts of the build; bin/build.js says what each has. */
 export type BuildPart = "bundle" | "modules" | "charts" | "pages";
 

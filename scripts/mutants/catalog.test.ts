@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { GROUPS, mutantsOf } from "./catalog.ts";
-import { plantedFiles } from "./checkout-copy.ts";
+import { validateMutant } from "./mutant-checkout.ts";
 
 const MUTANTS = GROUPS.flatMap(mutantsOf);
 
 test.for(MUTANTS)("the mutant fits the source: $name", (mutant) => {
-  expect(() => plantedFiles(mutant)).not.toThrow();
+  expect(() => validateMutant(mutant)).not.toThrow();
 });
 
 test("no two mutants have the same name", () => {

@@ -1,10 +1,10 @@
 /** Runs `npm run simulate -- --changed` in a copy of the checkout, in which a file is changed. */
 import { execaNode } from "execa";
 import { expect, test } from "vitest";
-import { CheckoutCopy } from "./checkout-copy.ts";
 import { SIMULATE } from "./checks.ts";
+import { MutantCheckout } from "./mutant-checkout.ts";
 
-const copy = new CheckoutCopy({ withGit: true });
+const copy = new MutantCheckout({ withGit: true });
 
 /** Each run begins with the start of a server, which calls this function. */
 const FILE = "src/server/server.ts";

@@ -13,8 +13,8 @@ import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts"
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { mutantsOf, type SourceMutant } from "./catalog.ts";
-import { CheckoutCopy } from "./checkout-copy.ts";
 import { FAULTS, faultRunOf } from "./checks.ts";
+import { MutantCheckout } from "./mutant-checkout.ts";
 
 const CHECKER = inCheckout("build/linearizability/main.js");
 const BUGS = mutantsOf("processes");
@@ -70,7 +70,7 @@ async function record(
   process.once("exit", () => rmSync(staging, { recursive: true, force: true }));
 
   // The run's own exit code does not say what the history shows.
-  const copy = new CheckoutCopy();
+  const copy = new MutantCheckout();
   const withProgram = [
     ...faultRunOf(bug).filter((arg) => !/^--(workload|load)=/.test(arg)),
     `--run=${program}`,

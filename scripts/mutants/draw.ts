@@ -3,11 +3,12 @@
  * small mechanical changes of `spec` and `src/server`. This file takes a random sample of those
  * that compile.
  */
-import { cpSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Instrumenter } from "@stryker-mutator/instrumenter";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
+import { CheckoutCopy } from "../../harness/checkout-copy.ts";
 import { Random } from "../../src/testing/random.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
@@ -17,11 +18,8 @@ const MUTATED = /^(spec|src\/server)\/(?!.*fixtures\/).*(?<!\.test)\.ts$/;
 /** A mutant as Stryker describes it. Its lines and columns count from 0. */
 type StrykerMutant = Awaited<ReturnType<typeof instrument>>["mutants"][number];
 
-/**
- * Returns a sample of `size` mutants that compile, and the number of all mutants.
- * @param copy an empty directory, in which the mutants are compiled
- */
-export async function drawMutants(seed: number, size: number, copy: string) {
+/** Returns a sample of `size` mutants that compile, and the number of all mutants. */
+export async function drawMutants(seed: number, size: number) {
   const tracked = (await execa("git", ["ls-files"], { cwd: inCheckout("."), lines: true })).stdout;
   const sources = tracked
     .filter((name) => MUTATED.test(name))
@@ -32,8 +30,7 @@ export async function drawMutants(seed: number, size: number, copy: string) {
     }));
   const all = (await instrument(sources)).mutants;
 
-  for (const name of tracked) cpSync(inCheckout(name), join(copy, name));
-  symlinkSync(inCheckout("node_modules"), join(copy, "node_modules"));
+  const copy = new CheckoutCopy(tracked).directory;
   if ((await filesWithErrors([], copy)).length > 0) throw new Error("The sources do not compile.");
 
   // More than half of all mutants compile, so twice the size is enough.

@@ -3,9 +3,9 @@
  * in a copy of the checkout, and prints whether the check that should notice the bug kills it, and
  * at what cost.
  */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { existsSync, writeFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { dirname, resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
 import { ensureBuilt } from "../../harness/checkout.ts";
 import { EVERYTHING, parseShare, shareOf } from "../../harness/share.ts";
@@ -18,8 +18,8 @@ import {
   UsageError,
 } from "../../src/cli/command-line.ts";
 import { GROUPS, mutantsOf, type SourceMutant } from "./catalog.ts";
-import { CheckoutCopy, plantedFiles } from "./checkout-copy.ts";
 import { killedBy } from "./checks.ts";
+import { MutantCheckout, validateMutant } from "./mutant-checkout.ts";
 import { Scoring } from "./score.ts";
 import { firstSuites, shortSuites } from "./suites.ts";
 import { cpuSecondsSoFar, measurements, record, TABLE_PAGE } from "./table.ts";
@@ -95,7 +95,7 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
   if (chosen.length === 0) throw new UsageError("There is no such mutant.");
 
   // A mutant that no longer fits the source is reported before any check has taken its time.
-  for (const mutant of chosen) plantedFiles(mutant);
+  for (const mutant of chosen) validateMutant(mutant);
   const mutants = shareOf(chosen, share);
 
   // A copy cannot build. A test that failed there for want of a page would count as a kill.
@@ -111,7 +111,7 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
   const survivors = new Set(mutants);
   const withGit = mutants.some((mutant) => checksOf(mutant, options).includes("changed"));
   const work = async (): Promise<void> => {
-    const copy = new CheckoutCopy({ withGit });
+    const copy = new MutantCheckout({ withGit });
     for (const mutant of queue) {
       for (const check of checksOf(mutant, options)) {
         if (await kills(check, mutant, copy, options)) survivors.delete(mutant);
@@ -130,13 +130,10 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
 async function writeSample(file: string, { drawSeed, drawSize }: Options): Promise<number> {
   if (!file.endsWith(".jsonl")) throw new UsageError("The name of the file must end in .jsonl.");
 
-  const copy = mkdtempSync(join(tmpdir(), "zoetrope-draw-"));
-  process.once("exit", () => rmSync(copy, { recursive: true, force: true }));
-
   // Stryker is slow to load.
   console.error("Listing all mutants.");
   const { drawMutants } = await import("./draw.ts");
-  const { sample, population } = await drawMutants(drawSeed, drawSize, copy);
+  const { sample, population } = await drawMutants(drawSeed, drawSize);
   writeLines(file, sample);
 
   console.log(`${sample.length} of ${population} mutants are drawn. To run them:`);
@@ -152,7 +149,7 @@ async function measureScore(
   // A wrong path must not cost the results of an hour.
   writeLines(file, []);
 
-  const copies = Array.from({ length: jobs }, () => new CheckoutCopy());
+  const copies = Array.from({ length: jobs }, () => new MutantCheckout());
   const scoring = new Scoring(mutants, copies, console.log);
   await scoring.tryEach(firstSuites);
   await scoring.trySuites(await shortSuites());
@@ -188,7 +185,7 @@ function checksOf(mutant: SourceMutant, { table, check }: Options): readonly str
 async function kills(
   check: string,
   mutant: SourceMutant,
-  copy: CheckoutCopy,
+  copy: MutantCheckout,
   { seconds, from = mutant.seed, diagrams, record: records }: Options,
 ): Promise<boolean> {
   const trial = {

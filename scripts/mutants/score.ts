@@ -13,7 +13,7 @@
  */
 import { UsageError } from "../../src/cli/command-line.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
-import type { CheckoutCopy } from "./checkout-copy.ts";
+import type { MutantCheckout } from "./mutant-checkout.ts";
 import type { Failure, Suite } from "./suites.ts";
 
 export interface Kill {
@@ -23,7 +23,7 @@ export interface Kill {
 }
 
 /** Where mutants are planted, one group at a time. */
-type Copy = Pick<CheckoutCopy, "directory" | "with">;
+type Copy = Pick<MutantCheckout, "directory" | "with">;
 
 export class Scoring {
   readonly kills = new Map<SourceMutant, Kill>();

@@ -5,8 +5,8 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { inCheckout } from "../../harness/checkout.ts";
-import { chunksOf, compiledFileOf, type Entry, EXPORTS } from "./entries.ts";
+import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { chunksOf, type Entry, EXPORTS } from "./entries.ts";
 
 /** The source of the package's README.md. */
 export const CLIENT_README = "scripts/package/client-readme.md";

@@ -6,8 +6,8 @@
 import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "rolldown";
-import { inCheckout } from "../../harness/checkout.ts";
-import { compiledFileOf, EXPORTS } from "./entries.ts";
+import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { EXPORTS } from "./entries.ts";
 
 /** A dependency that Jest could not load, so its code is included. */
 const ONLY_ESM = "hysnappy";

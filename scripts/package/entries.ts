@@ -36,11 +36,6 @@ function readExports(): Record<string, Entry> {
   return entries;
 }
 
-/** The file that the compiler writes for a source, without bundling it. */
-export function compiledFileOf(source: string): string {
-  return `build/${source.replace(/\.ts$/, ".js")}`;
-}
-
 /** The entries' own files in the bundle, and all that these import, at once or on demand. */
 export function chunksOf(entries: readonly Entry[]): string[] {
   const chunks = new Set(entries.map(({ bundled }) => bundled));

@@ -10,10 +10,11 @@
 import { existsSync } from "node:fs";
 import { execaNode } from "execa";
 import { inCheckout } from "../../../harness/checkout.ts";
+import { CheckoutCopy } from "../../../harness/checkout-copy.ts";
 import { quoted } from "../../../harness/processes/shell.ts";
 import { UsageError } from "../../../src/cli/command-line.ts";
-import { BuildCopy, filesLoadedBy, SIMULATOR_LAYERS } from "../build-copy.ts";
 import type { Steering } from "../campaign.ts";
+import { filesLoadedBy, SIMULATOR_BUILD, SIMULATOR_LAYERS } from "../modules.ts";
 import { ChangedCode, printList } from "../reach/changed.ts";
 import type { Schedule } from "../schedule.ts";
 import type { Outcome } from "../simulate.ts";
@@ -167,7 +168,7 @@ export function sortFiles(changes: Changes): { simulated: string[]; uncompared: 
 }
 
 /** The build of the checkout, with the commit's version of each file that differs. */
-function earlierBuild(changes: Changes): BuildCopy {
+function earlierBuild(changes: Changes): CheckoutCopy {
   if (changes.sourceBefore(RECORDER) === null) {
     throw new UsageError(
       `The simulator of ${changes.commit} cannot record its runs, so nothing can be compared ` +
@@ -175,7 +176,7 @@ function earlierBuild(changes: Changes): BuildCopy {
     );
   }
 
-  const copy = new BuildCopy();
+  const copy = new CheckoutCopy(SIMULATOR_BUILD);
   for (const file of changes.files) {
     const isBuilt = SIMULATOR_LAYERS.includes(file.split("/")[0]!) && /(?<!\.test)\.ts$/.test(file);
     const source = isBuilt ? changes.sourceBefore(file) : null;

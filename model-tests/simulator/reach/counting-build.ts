@@ -4,8 +4,9 @@
  */
 import { readFileSync } from "node:fs";
 import { inCheckout } from "../../../harness/checkout.ts";
-import { BuildCopy } from "../build-copy.ts";
+import { CheckoutCopy } from "../../../harness/checkout-copy.ts";
 import type { WorkerScript } from "../campaign.ts";
+import { SIMULATOR_BUILD } from "../modules.ts";
 import { type Place, piecesOf, withCounters } from "./pieces.ts";
 import { TRANSITIONS } from "./transitions.ts";
 
@@ -31,7 +32,7 @@ export function countingBuild(
   files: readonly string[],
   { withTransitions, worker = COUNTING_WORKER }: CountingOptions,
 ): CountingBuild {
-  const copy = new BuildCopy();
+  const copy = new CheckoutCopy(SIMULATOR_BUILD);
 
   // All files share one array of counts, which the first of them creates.
   const piecesByFile = files.map((file) => piecesOf(file, sourceOf(file)));
