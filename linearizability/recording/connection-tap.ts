@@ -29,7 +29,7 @@ import {
   type Where,
 } from "../history/format.ts";
 import type { Recorder } from "./recorder.ts";
-import { decodeRequest, failure, type Request } from "./requests.ts";
+import { failure, type RecordedRequest, recordedRequest } from "./requests.ts";
 
 export type Handshake = RecordOf<typeof ConnectRequest>;
 
@@ -89,7 +89,7 @@ export interface TapOptions {
 interface Pending {
   readonly xid: number;
   readonly type: number;
-  readonly request: Request;
+  readonly request: RecordedRequest;
 
   /** The id of its first operation. Those of the others follow it. */
   readonly firstId: number;
@@ -231,7 +231,7 @@ export class ConnectionTap implements Tap {
     if (type === OpCode.ping) return;
 
     const { recorder } = this.#options;
-    const request = decodeRequest(type, frame);
+    const request = recordedRequest(type, frame);
     const firstId = recorder.nextIds(request.operations.length);
     const pending = { xid, type, request, firstId };
     this.#pending.set(xid, [...(this.#pending.get(xid) ?? []), pending]);

@@ -1,22 +1,25 @@
 /**
- * Decodes the requests of ZooKeeper's client protocol, including those of ClickHouse Keeper, to the
- * operations of a history (../history/format.ts), and their replies to the results of these.
+ * Turns the requests of ZooKeeper's client protocol, including those of ClickHouse Keeper, into the
+ * operations of a history (../history/format.ts), and their replies into the results of these.
  */
+
+import {
+  decodeRequest,
+  decodeResponse,
+  decodeResults,
+  type Op,
+  type Request,
+} from "../../harness/wire/messages.ts";
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteError, type JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import {
   type ExpectedStat,
-  type KeeperChange,
   type KeeperRead,
-  KeeperRequests,
   keeperMultiTypes,
   keeperReadTypes,
   ListKind,
-  ListRecursiveResponse,
-  ListWithDataResponse,
 } from "../../src/common/protocol/keeper.ts";
-import { type MultiOp, readParts } from "../../src/common/protocol/multi.ts";
 import {
   AddWatchMode,
   CreateFlags,
@@ -25,7 +28,7 @@ import {
   opName,
   WatcherType,
 } from "../../src/common/protocol/opcodes.ts";
-import * as records from "../../src/common/protocol/records.ts";
+import type * as records from "../../src/common/protocol/records.ts";
 import type {
   KeeperOperation,
   Operation,
@@ -43,7 +46,7 @@ export type Answer =
   | { readonly kind: "fail"; readonly err: string; readonly res?: { results: string[] } };
 
 /** One request. A multiRead has an operation for each of its reads, any other request has one. */
-export interface Request {
+export interface RecordedRequest {
   readonly operations: readonly Operation[];
 
   /**
@@ -53,46 +56,55 @@ export interface Request {
   answers(reader: JuteReader): readonly Answer[];
 }
 
-/** An operation, and the function that reads its result from a reply. */
-type Decoded = readonly [Operation, (reader: JuteReader) => Result];
-
-const noResult = (): Result => ({});
+/** Of the replies to these operations, only the header is read. */
+const WITHOUT_RESULT = new Set<Operation["op"]>(["other", "sync", "addWatch"]);
 
 /**
  * Reads the body of a request with this opcode.
  * @throws JuteError
  */
-export function decodeRequest(type: number, reader: JuteReader): Request {
-  if (type === OpCode.multi) return decodeMulti(reader);
-  if (type === OpCode.multiRead) return decodeMultiRead(reader);
+export function recordedRequest(type: number, reader: JuteReader): RecordedRequest {
+  // Neither the client's token nor the server's is even decoded.
+  if (type === OpCode.sasl) return single({ op: "auth", args: { scheme: "sasl" } }, () => ({}));
 
-  const [operation, readResult] = decodeSingle(type, reader);
+  const request = decodeRequest(type, reader);
+  if (request === null) {
+    return single(leftOut(`request of the type ${type}`), () => acceptedUnknown(type));
+  }
+  if (request.type === OpCode.multi) return recordedMulti(request.ops);
+  if (request.type === OpCode.multiRead) return recordedMultiRead(request.ops);
+
+  const operation = operationOf(request);
+  return single(operation, (reply) => {
+    if (WITHOUT_RESULT.has(operation.op)) return {};
+
+    const result = resultOf(decodeResponse(request.type, reply));
+    return operation.op === "keeperMulti" ? { results: [result as SubResult] } : result;
+  });
+}
+
+function single(operation: Operation, readResult: (reply: JuteReader) => Result): RecordedRequest {
   return { operations: [operation], answers: (reply) => [{ kind: "ok", res: readResult(reply) }] };
 }
 
-function decodeSingle(type: number, reader: JuteReader): Decoded {
-  const read = keeperReadTypes.get(type)?.read(reader);
-  if (read !== undefined) return decodeRead(read);
+function operationOf(request: Request): Operation {
+  if (isRead(request)) return readOperation(request);
+  if (keeperMultiTypes.has(request.type)) return changeOperation(request as Op);
 
-  const change = keeperMultiTypes.get(type)?.read(reader);
-  if (change !== undefined) return decodeChange(change);
+  const operation = otherOperation(request);
+  const { op, args } = operation;
+  if (!("path" in args)) return operation;
 
-  const decoded = decodeOther(type, reader);
-  const { args } = decoded[0];
-  if (!("path" in args)) return decoded;
-
-  if (type === OpCode.getACL && NODES_OF_SERVERS.has(args.path)) {
-    return leftOut(`read of ${args.path}`);
-  }
-  return args.path.startsWith("/") ? decoded : leftOut(INVALID);
+  if (op === "getACL" && NODES_OF_SERVERS.has(args.path)) return leftOut(`read of ${args.path}`);
+  return args.path.startsWith("/") ? operation : leftOut(INVALID);
 }
 
 /** The name for a request that a history cannot express, such as one with a relative path. */
 const INVALID = "invalid request";
 
 /** A request that is only counted. */
-function leftOut(name: string): Decoded {
-  return [{ op: "other", args: { name } }, noResult];
+function leftOut(name: string): Operation {
+  return { op: "other", args: { name } };
 }
 
 // ---- reads of one znode
@@ -106,99 +118,65 @@ const NODES_OF_SERVERS = new Set([
   "/keeper/max_request_size",
 ]);
 
-function decodeRead(read: KeeperRead): Decoded {
-  const [operation, readResult] = readOf(read);
-
-  // Even the result of a read that is left out is read, since others may follow in a multiRead.
-  const skip = (name: string): Decoded => [
-    leftOut(name)[0],
-    (reader) => {
-      readResult(reader);
-      return {};
-    },
-  ];
-  if (NODES_OF_SERVERS.has(read.path)) return skip(`read of ${read.path}`);
-  if (read.path === "/zookeeper" && "withData" in read) return skip("read of /zookeeper/config");
-
-  const hasUnknownKind = "kind" in read && read.kind > ListKind.ephemeral;
-  return hasUnknownKind || !read.path.startsWith("/") ? skip(INVALID) : [operation, readResult];
+function isRead(request: { readonly type: number }): request is KeeperRead {
+  return keeperReadTypes.has(request.type);
 }
 
-function readOf(read: KeeperRead): Decoded {
-  const args = { path: read.path, watch: read.watch };
+function readOperation(read: KeeperRead): Operation {
+  const { path, watch } = read;
+  if (NODES_OF_SERVERS.has(path)) return leftOut(`read of ${path}`);
+  if (path === "/zookeeper" && "withData" in read) return leftOut("read of /zookeeper/config");
+
+  const hasUnknownKind = "kind" in read && read.kind > ListKind.ephemeral;
+  if (hasUnknownKind || !path.startsWith("/")) return leftOut(INVALID);
 
   switch (read.type) {
     case OpCode.exists:
-      return [{ op: "exists", args }, (reader) => ({ stat: readStat(reader) })];
-
+      return { op: "exists", args: { path, watch } };
     case OpCode.getData:
-      return [
-        { op: "getData", args },
-        (reader) => ({ data: recordedValue(reader.buffer()), stat: readStat(reader) }),
-      ];
-
+      return { op: "getData", args: { path, watch } };
     case OpCode.getChildren:
-      return [{ op: "getChildren", args }, (reader) => records.GetChildrenResponse.read(reader)];
-
     case OpCode.getChildren2:
-      return [{ op: "getChildren", args }, readList];
+      return { op: "getChildren", args: { path, watch } };
 
     case KeeperOpCode.filteredList:
-      return [
-        { op: "filteredList", args: { ...args, ...NAMES_ONLY, kind: kindOf(read) } },
-        readList,
-      ];
-
     case KeeperOpCode.listWithData: {
-      const { withStat, withData } = read;
-      const details = { kind: kindOf(read), withStat, withData };
-      return [{ op: "filteredList", args: { ...args, ...details } }, readDetailedList];
+      const { withStat, withData } = "withData" in read ? read : NAMES_ONLY;
+      const kind = nameIn(ListKind, read.kind) ?? "all";
+      return { op: "filteredList", args: { path, watch, kind, withStat, withData } };
     }
   }
 }
 
 const NAMES_ONLY = { withStat: false, withData: false };
 
-const kindOf = ({ kind }: { readonly kind: number }) => nameIn(ListKind, kind) ?? "all";
+function recordedMultiRead(reads: readonly Op[]): RecordedRequest {
+  const operations = reads.map((read) => (isRead(read) ? readOperation(read) : leftOut(INVALID)));
 
-function readList(reader: JuteReader): Result {
-  const { children, stat } = records.GetChildren2Response.read(reader);
-  return { children, stat: recordedStat(stat) };
-}
+  const answers = (reply: JuteReader): Answer[] => {
+    const results = decodeResults(reply);
+    if (results.length !== reads.length) {
+      const message = `${reads.length} reads have got ${results.length} results`;
+      throw new JuteError("BAD_LENGTH", message, results.length);
+    }
 
-function readDetailedList(reader: JuteReader): Result {
-  const { children, stat, stats, data } = ListWithDataResponse.read(reader);
-  return {
-    children,
-    stat: recordedStat(stat),
-    childStats: stats.map(recordedStat),
-    childData: data.map(recordedValue),
-  };
-}
-
-function decodeMultiRead(reader: JuteReader): Request {
-  const reads = readParts(reader, keeperReadTypes).map(decodeRead);
-
-  const answers = (reply: JuteReader): Answer[] =>
-    reads.map(([, readResult]) => {
-      // Apache answers a failed read with an error record. Keeper has the error in the header.
-      const header = records.MultiHeader.read(reply);
-      const err = header.type === OpCode.error ? reply.int() : header.err;
-      return err === ErrorCode.OK ? { kind: "ok", res: readResult(reply) } : failure(err);
+    return results.map((result, index) => {
+      if (result.err) return failure(result.err);
+      return { kind: "ok", res: operations[index]!.op === "other" ? {} : resultOf(result) };
     });
-  return { operations: reads.map(([operation]) => operation), answers };
+  };
+  return { operations, answers };
 }
 
 // ---- writes
 
 /** One of the ops that a multi can have, sent as a request of its own. */
-function decodeChange(change: MultiOp | KeeperChange): Decoded {
+function changeOperation(change: Op): Operation {
   // Outside a multi, only the opcode makes a container. aiozk sets the flag for ordinary nodes.
   const isOnlyFlagged =
     (change.type === OpCode.create || change.type === OpCode.create2) &&
     change.flags === CreateFlags.container;
   const part = partOf(isOnlyFlagged ? { ...change, flags: CreateFlags.persistent } : change);
-  const readResult = (reader: JuteReader) => readPartResult(change.type, reader);
 
   switch (part?.op) {
     case undefined:
@@ -211,23 +189,20 @@ function decodeChange(change: MultiOp | KeeperChange): Decoded {
     case "createIfNotExists":
     case "tryRemove":
     case "removeRecursive":
-      return [
-        { op: "keeperMulti", args: { ops: [part] } },
-        (reader) => ({ results: [readResult(reader)] }),
-      ];
+      return { op: "keeperMulti", args: { ops: [part] } };
 
     default:
-      return [part as Operation, readResult as Decoded[1]];
+      return part as Operation;
   }
 }
 
-function decodeMulti(reader: JuteReader): Request {
-  const parts = readParts(reader, keeperMultiTypes).map(partOf);
+function recordedMulti(changes: readonly Op[]): RecordedRequest {
+  const parts = changes.map(partOf);
   const ops = parts.filter((part) => part !== undefined);
 
   let operation: Operation = { op: "keeperMulti", args: { ops } };
   if (ops.length < parts.length) {
-    [operation] = leftOut(INVALID);
+    operation = leftOut(INVALID);
   } else if (ops.every(isOfZooKeeper)) {
     operation = { op: "multi", args: { ops } };
   }
@@ -244,19 +219,12 @@ function isOfZooKeeper(part: KeeperOperation): part is SubOperation {
 }
 
 function readMultiAnswer(reader: JuteReader): Answer {
-  const results: SubResult[] = [];
-  const errors: number[] = [];
-
-  for (;;) {
-    const { type, done } = records.MultiHeader.read(reader);
-    if (done) break;
-
-    errors.push(type === OpCode.error ? reader.int() : ErrorCode.OK);
-    results.push(readPartResult(type, reader));
-  }
+  const results = decodeResults(reader);
+  const errors = results.map(({ err = ErrorCode.OK }) => err);
 
   const err = errors.find((code) => code !== ErrorCode.OK);
-  if (err === undefined) return { kind: "ok", res: { results } };
+  if (err === undefined)
+    return { kind: "ok", res: { results: results.map(resultOf) as SubResult[] } };
   return { kind: "fail", err: nameOfError(err), res: { results: errors.map(nameOfError) } };
 }
 
@@ -264,7 +232,7 @@ function readMultiAnswer(reader: JuteReader): Answer {
 const MAX_TTL_MS = 2 ** 40 - 1;
 
 /** The op as a history has it; undefined if a history cannot express it. */
-function partOf(change: MultiOp | KeeperChange): KeeperOperation | undefined {
+function partOf(change: Op): KeeperOperation | undefined {
   const { path } = change;
   if (!path.startsWith("/")) return undefined;
 
@@ -317,25 +285,6 @@ function partOf(change: MultiOp | KeeperChange): KeeperOperation | undefined {
   }
 }
 
-/** Reads the result of a write with this opcode, whether it was in a multi or not. */
-function readPartResult(type: number, reader: JuteReader): SubResult {
-  switch (type) {
-    case OpCode.create:
-    case KeeperOpCode.createIfNotExists:
-      return records.CreateResponse.read(reader);
-
-    case OpCode.create2:
-    case OpCode.createContainer:
-    case OpCode.createTTL:
-      return { ...records.CreateResponse.read(reader), stat: readStat(reader) };
-
-    case OpCode.setData:
-      return { stat: readStat(reader) };
-    default:
-      return {};
-  }
-}
-
 /** The fields that a checkStat compares. On the wire, the others are -1. */
 function comparedFields(stat: ExpectedStat): Partial<StatRecord> {
   const { ephemeralOwner, ...numbers } = stat;
@@ -346,78 +295,44 @@ function comparedFields(stat: ExpectedStat): Partial<StatRecord> {
 
 // ---- the requests that no multi can have
 
-function decodeOther(type: number, reader: JuteReader): Decoded {
-  switch (type) {
+function otherOperation(request: Request): Operation {
+  switch (request.type) {
     case OpCode.sync:
-      return [{ op: "sync", args: records.SyncRequest.read(reader) }, noResult];
+      return { op: "sync", args: { path: request.path } };
     case OpCode.closeSession:
-      return [{ op: "closeSession", args: {} }, noResult];
-
+      return { op: "closeSession", args: {} };
     case OpCode.getACL:
-      return [{ op: "getACL", args: records.GetACLRequest.read(reader) }, readAcl];
+      return { op: "getACL", args: { path: request.path } };
+    case OpCode.getAllChildrenNumber:
+      return { op: "getAllChildrenNumber", args: { path: request.path } };
+    case OpCode.getEphemerals:
+      return { op: "getEphemerals", args: { path: request.prefixPath?.trim() || "/" } };
+    case KeeperOpCode.listRecursive:
+      return { op: "listRecursive", args: { path: request.path } };
+    case OpCode.auth:
+      return { op: "auth", args: recordedLogin(request) };
 
     case OpCode.setACL: {
-      const { path, acl, version } = records.SetACLRequest.read(reader);
-      return [
-        { op: "setACL", args: { path, acl: recordedAcl(acl), version } },
-        (reply) => ({ stat: readStat(reply) }),
-      ];
-    }
-
-    case OpCode.getAllChildrenNumber:
-      return [
-        { op: "getAllChildrenNumber", args: records.GetAllChildrenNumberRequest.read(reader) },
-        (reply) => ({ count: reply.int() }),
-      ];
-
-    case OpCode.getEphemerals: {
-      const path = records.GetEphemeralsRequest.read(reader).prefixPath?.trim() || "/";
-      return [
-        { op: "getEphemerals", args: { path } },
-        (reply) => ({ paths: records.GetEphemeralsResponse.read(reply).ephemerals }),
-      ];
-    }
-
-    case KeeperOpCode.listRecursive: {
-      const { path } = KeeperRequests.listRecursive.read(reader);
-      return [
-        { op: "listRecursive", args: { path } },
-        (reply) => ListRecursiveResponse.read(reply),
-      ];
+      const { path, acl, version } = request;
+      return { op: "setACL", args: { path, acl: recordedAcl(acl), version } };
     }
 
     case OpCode.addWatch: {
-      const { path, mode: code } = records.AddWatchRequest.read(reader);
-      const mode = nameIn(AddWatchMode, code);
-      return mode ? [{ op: "addWatch", args: { path, mode } }, noResult] : leftOut(INVALID);
+      const mode = nameIn(AddWatchMode, request.mode);
+      return mode ? { op: "addWatch", args: { path: request.path, mode } } : leftOut(INVALID);
     }
 
     case OpCode.removeWatches: {
-      const { path, type: code } = records.RemoveWatchesRequest.read(reader);
-      const kind = nameIn(WatcherType, code);
-      if (kind === undefined) return leftOut(INVALID);
-      return [{ op: "removeWatches", args: { path, type: kind } }, noResult];
+      const type = nameIn(WatcherType, request.kind);
+      return type ? { op: "removeWatches", args: { path: request.path, type } } : leftOut(INVALID);
     }
 
     case OpCode.setWatches:
-      return setWatches(records.SetWatches.read(reader));
     case OpCode.setWatches2:
-      return setWatches(records.SetWatches2.read(reader));
-
-    case OpCode.auth:
-      return [{ op: "auth", args: recordedLogin(records.AuthPacket.read(reader)) }, noResult];
-
-    // Neither the client's token nor the server's is even decoded.
-    case OpCode.sasl:
-      return [{ op: "auth", args: { scheme: "sasl" } }, noResult];
-
-    case OpCode.checkWatches:
-    case OpCode.whoAmI:
-    case OpCode.reconfig:
-      return leftOut(opName(type));
+      return setWatches(request);
 
     default:
-      return [leftOut(`request of the type ${type}`)[0], () => acceptedUnknown(type)];
+      return leftOut(opName(request.type));
   }
 }
 
@@ -430,7 +345,7 @@ function acceptedUnknown(type: number): never {
 function setWatches(
   request: records.RecordOf<typeof records.SetWatches> &
     Partial<records.RecordOf<typeof records.SetWatches2>>,
-): Decoded {
+): Operation {
   const watches = {
     data: request.dataWatches,
     exist: request.existWatches,
@@ -438,21 +353,51 @@ function setWatches(
     persistent: request.persistentWatches ?? [],
     persistentRecursive: request.persistentRecursiveWatches ?? [],
   };
-  return [{ op: "setWatches", args: { relativeZxid: request.relativeZxid, watches } }, noResult];
-}
-
-function readAcl(reader: JuteReader): Result {
-  const { acl, stat } = records.GetACLResponse.read(reader);
-  return { acl: recordedAcl(acl), stat: recordedStat(stat) };
+  return { op: "setWatches", args: { relativeZxid: request.relativeZxid, watches } };
 }
 
 // ---- parts of answers
 
-function readStat(reader: JuteReader): StatRecord {
-  return recordedStat(records.Stat.read(reader));
+type Stat = records.RecordOf<typeof records.Stat>;
+
+/** The fields of all the protocol's answers. Each answer has some of them. */
+interface ResponseFields {
+  readonly path?: string;
+  readonly paths?: readonly string[];
+  readonly ephemerals?: readonly string[];
+  readonly children?: readonly string[];
+  readonly totalNumber?: number;
+  readonly acl?: Parameters<typeof recordedAcl>[0];
+  readonly stat?: Stat;
+
+  /** In Keeper's listWithData, `stats` and `data` have an entry for each child. */
+  readonly stats?: readonly Stat[];
+  readonly data?: Buffer | null | (Buffer | null)[];
 }
 
-function recordedStat(stat: records.RecordOf<typeof records.Stat>): StatRecord {
+/** The record of an answer, with the names and forms that a history has. */
+function resultOf(response: object): Result {
+  const fields: ResponseFields = response;
+  const { path, paths = fields.ephemerals, children, totalNumber, acl, stat, stats, data } = fields;
+  const result: Record<string, unknown> = {};
+
+  if (Array.isArray(data)) {
+    result["childData"] = data.map(recordedValue);
+  } else if (data !== undefined) {
+    result["data"] = recordedValue(data);
+  }
+
+  if (path !== undefined) result["path"] = path;
+  if (paths !== undefined) result["paths"] = paths;
+  if (children !== undefined) result["children"] = children;
+  if (totalNumber !== undefined) result["count"] = totalNumber;
+  if (acl !== undefined) result["acl"] = recordedAcl(acl);
+  if (stat !== undefined) result["stat"] = recordedStat(stat);
+  if (stats !== undefined) result["childStats"] = stats.map(recordedStat);
+  return result as Result;
+}
+
+function recordedStat(stat: Stat): StatRecord {
   return { ...stat, ephemeralOwner: formatSessionId(stat.ephemeralOwner) };
 }
 

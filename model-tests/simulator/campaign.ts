@@ -3,9 +3,9 @@
  * consecutive seeds, in worker threads. It also adds up what the runs have covered.
  */
 import { Worker } from "node:worker_threads";
+import { REQUEST_NAMES } from "../../harness/wire/messages.ts";
 import { messageOf } from "../../src/common/errors.ts";
 import { STATES } from "./coverage.ts";
-import { REQUEST_NAMES } from "./oracle/messages.ts";
 import { RULES } from "./oracle/rules.ts";
 import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.ts";
 import { answerOf } from "./run-limit.ts";

@@ -4,13 +4,13 @@
  * that both kinds meet.
  */
 
+import type { Op, Request } from "../../harness/wire/messages.ts";
 import { ANY_STAT, OPEN } from "../../harness/wire/raw-requests.ts";
 import type { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { ExpectedStat, KeeperChange, KeeperRead } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { Op, Request } from "./oracle/messages.ts";
 
 /** What these requests need of the run's `RequestSource`, where each member is explained. */
 export interface Draws {

@@ -8,6 +8,7 @@
  */
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
+import type { Op, Request } from "../../harness/wire/messages.ts";
 import { OPEN } from "../../linearizability/checker/replay/requests.ts";
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
@@ -20,7 +21,6 @@ import { digestOf } from "./oracle/conversation.ts";
 import { expectedWrite } from "./oracle/expected-writes.ts";
 import type { Version } from "./oracle/facts.ts";
 import type { Ledger } from "./oracle/ledger.ts";
-import type { Op, Request } from "./oracle/messages.ts";
 
 /**
  * The mixes of requests. "simple" has mostly writes that succeed; "varied" has every kind of

@@ -1,18 +1,22 @@
 /**
- * The simulator's own client, which speaks the wire protocol directly. Unlike production's client,
+ * The simulator's client: a `RawClient` on the simulated network. Unlike production's client,
  * it sends any request, even a malformed one, and it imitates the habits of other people's client
  * libraries. It only keeps its session alive and does not look at the answers: the oracle judges
  * those at the server's socket.
  */
-import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
-import type { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+
+import { type Request, writeRequest } from "../../harness/wire/messages.ts";
+import {
+  type ConnectFields,
+  connectFrame,
+  RawClient,
+  request as requestFrame,
+} from "../../harness/wire/raw-client.ts";
+import type { SessionId } from "../../spec/vocabulary.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
-import { ConnectRequest, ConnectResponse, ReplyHeader } from "../../src/common/protocol/records.ts";
+import type { ConnectResponse, RecordOf } from "../../src/common/protocol/records.ts";
 import type { Stream } from "../../src/testing/host/network.ts";
 import type { Random } from "../../src/testing/random.ts";
-import { Frames } from "./oracle/frames.ts";
-import { type Request, writeRequest } from "./oracle/messages.ts";
 import type { RequestSource } from "./requests.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { PORTS } from "./simulated-routes.ts";
@@ -22,13 +26,16 @@ const FIXED_XIDS: Readonly<Record<number, number>> = {
   [OpCode.ping]: Xid.ping,
   [OpCode.auth]: Xid.auth,
 };
-const writer = new JuteWriter(65_536);
 
 /** Further requests are dropped while this many wait for a connection. */
 const MAX_UNSENT = 200;
 
 interface Link {
   readonly stream: Stream;
+  readonly raw: RawClient;
+
+  /** The frames that the next `#flush` sends together. */
+  readonly outgoing: Buffer[];
 
   /** "greeted": the ConnectRequest is sent. "served": a server with a leader has answered it. */
   phase: "connecting" | "greeted" | "served" | "read-only";
@@ -170,17 +177,15 @@ export class WireClient {
     const wrong = Buffer.from(passwd!);
     wrong[this.#random.below(wrong.length)]! ^= 1;
 
-    this.#writeConnectRequest({
-      sessionId,
-      passwd: this.#random.pick([wrong, wrong, passwd!.subarray(0, 8), null]),
-    });
-    void this.#cluster.probe(this.#random.pick(this.#cluster.servers), "client", writer.take(), 50);
+    const guess = this.#random.pick([wrong, wrong, passwd!.subarray(0, 8), null]);
+    const frame = connectFrame(this.#connectFields({ sessionId, passwd: guess }));
+    void this.#cluster.probe(this.#random.pick(this.#cluster.servers), "client", frame, 50);
   }
 
   /** Another client opens a session at this client's server, and leaves soon. */
   bringGuest(): void {
-    this.#writeConnectRequest(NO_SESSION);
-    void this.#cluster.probe(this.#cluster.servers[this.server - 1]!, "client", writer.take(), 20);
+    const frame = connectFrame(this.#connectFields(NO_SESSION));
+    void this.#cluster.probe(this.#cluster.servers[this.server - 1]!, "client", frame, 20);
   }
 
   /** Reads nothing from the connection for this time. */
@@ -217,21 +222,18 @@ export class WireClient {
     if (this.#habits.restartsXids) this.#xid = 0;
 
     // The callbacks ignore a connection that the client has left.
-    const frames = new Frames();
     const stream = network.connect(`s${this.server}:${PORTS.client}`, {
       host: this.host,
       connected: () => {
         if (this.#link !== link) return;
         link.phase = "greeted";
-        this.#writeConnectRequest(this.#session, timeoutMs);
+        link.raw.connect(this.#connectFields(this.#session, timeoutMs));
 
         const hasNothingToSend = this.#unsent.length === 0;
         this.send(hasNothingToSend ? (this.#requests?.first(this.#random) ?? []) : []);
       },
       data: (chunk) => {
-        for (const frame of frames.of(chunk, 2 ** 28)) {
-          if (this.#link === link) this.#received(link, frame);
-        }
+        if (this.#link === link) this.#received(link, chunk);
       },
       closed: () => {
         if (this.#link !== link) return;
@@ -245,6 +247,8 @@ export class WireClient {
 
     const link: Link = {
       stream,
+      raw: new RawClient((frame) => link.outgoing.push(frame)),
+      outgoing: [],
       phase: "connecting",
       unanswered: 0,
       receivedMs: this.#nowMs,
@@ -253,25 +257,20 @@ export class WireClient {
     this.#link = link;
   }
 
-  /** Only writes into `writer`; the caller sends the bytes. */
-  #writeConnectRequest(session: typeof NO_SESSION, timeoutMs?: number): void {
+  #connectFields(session: typeof NO_SESSION, timeoutMs?: number): ConnectFields {
     const usualMs = this.#habits.variesTimeout
       ? this.#random.pick([1, this.#askedMs, 1e6])
       : this.#askedMs;
-    const lastZxidSeen = this.#lastZxidSeen as Zxid;
 
-    framed(() =>
-      ConnectRequest.write(writer, {
-        protocolVersion: 0,
-        lastZxidSeen,
-        timeOut: timeoutMs ?? usualMs,
-        ...session,
-        readOnly: this.#readOnly,
-      }),
-    );
+    return {
+      ...session,
+      lastZxidSeen: this.#lastZxidSeen,
+      timeOut: timeoutMs ?? usualMs,
+      readOnly: this.#readOnly,
+    };
   }
 
-  /** Sends what is in `writer`, and the waiting requests if the client may send them now. */
+  /** Sends the outgoing frames, and the waiting requests if the client may send them now. */
   #flush(): void {
     const link = this.#link;
     if (link === null || link.phase === "connecting") return;
@@ -282,44 +281,51 @@ export class WireClient {
     if (!awaitsSession && !isSilent) {
       for (const { request, missingBytes } of this.#unsent.splice(0)) {
         link.unanswered++;
-        framed(() => this.#writeRequest(request, missingBytes));
+        link.raw.send(this.#frameOf(request, missingBytes));
       }
     }
-    if (writer.offset === 0) return;
+    if (link.outgoing.length === 0) return;
 
     // Sometimes the first bytes go one by one, so that the server gets a frame's length in pieces.
     link.sentMs = this.#nowMs;
-    const bytes = writer.take();
+    const bytes = Buffer.concat(link.outgoing.splice(0));
     const singleBytes = this.#random.chance(0.03) ? 6 : 0;
     for (let at = 0; at < singleBytes; at++) link.stream.write(bytes.subarray(at, at + 1));
     link.stream.write(bytes.subarray(singleBytes));
   }
 
-  #writeRequest(request: Request, missingBytes: number): void {
-    const fixedXid = FIXED_XIDS[request.type];
-    if (fixedXid === undefined) this.#xid++;
-    writer.int(fixedXid ?? this.#xid);
-    writer.int(request.type);
+  #frameOf(request: Request, missingBytes: number): Buffer {
+    const xid = FIXED_XIDS[request.type] ?? ++this.#xid;
 
-    const bodyAt = writer.offset;
-    writeRequest(writer, request);
-    if (request.type !== OpCode.auth) {
-      writer.truncate(Math.max(bodyAt, writer.offset - missingBytes));
-    }
+    return requestFrame(xid, request.type, (writer) => {
+      const bodyAt = writer.offset;
+      writeRequest(writer, request);
+      if (request.type !== OpCode.auth) {
+        writer.truncate(Math.max(bodyAt, writer.offset - missingBytes));
+      }
+    });
   }
 
-  #received(link: Link, frame: JuteReader): void {
-    link.receivedMs = this.#nowMs;
-    if (link.phase !== "greeted") {
-      const { xid, zxid } = ReplyHeader.read(frame);
+  #received(link: Link, chunk: Buffer): void {
+    link.raw.received.push(Buffer.from(chunk));
+
+    const response = link.raw.connectResponse();
+    if (response !== null) this.#sessionAnswered(link, response);
+    if (this.#link !== link) return;
+
+    for (const { xid, zxid } of link.raw.replies()) {
+      link.receivedMs = this.#nowMs;
       this.#lastZxidSeen = Math.max(this.#lastZxidSeen, zxid);
       if (xid !== Xid.notification) link.unanswered--;
       if (xid > 0 && link.phase === "served") this.answeredMs = this.#nowMs;
-      return;
     }
+  }
 
-    // The first frame answers the ConnectRequest. A timeout of 0 says that the session has expired.
-    const { sessionId, passwd, timeOut, readOnly } = ConnectResponse.read(frame);
+  #sessionAnswered(link: Link, response: RecordOf<typeof ConnectResponse>): void {
+    const { sessionId, passwd, timeOut, readOnly } = response;
+    link.receivedMs = this.#nowMs;
+
+    // A timeout of 0 says that the session has expired.
     if (timeOut === 0) {
       this.forgetSession();
       return;
@@ -353,12 +359,4 @@ export class WireClient {
       this.send(this.#nowMs - link.sentMs > this.#timeoutMs / 4 ? [{ type: OpCode.ping }] : []);
     }
   }
-}
-
-/** Puts the length in front of what `write` adds to `writer`. */
-function framed(write: () => void): void {
-  const at = writer.offset;
-  writer.int(0);
-  write();
-  writer.patchInt(at, writer.offset - at - 4);
 }

@@ -2,6 +2,9 @@
  * Decodes a server's frames into plain values that a differential test can compare between Zoetrope
  * and Apache ZooKeeper. The parts that must differ between two servers are left out: session ids,
  * passwords, times. Everything else is included; bytes after the end of a record are shown in hex.
+ *
+ * It does not use harness/wire/messages.ts. That decoder shares the server's records, which read a
+ * null string or list like an empty one, and would hide such a difference.
  */
 import { JuteError, JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";

@@ -7,6 +7,7 @@
  * names the rules, which rules.ts explains.
  */
 import { createHash } from "node:crypto";
+import { isWrite, type Request } from "../../../harness/wire/messages.ts";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
@@ -35,8 +36,6 @@ import {
   difference,
   formatValue,
   isTaken,
-  isWrite,
-  type Request,
   readAnswer,
   readRequest,
 } from "./messages.ts";

@@ -5,6 +5,7 @@
  */
 
 import { bytesOf } from "../../../harness/fixtures/model-txns.ts";
+import type { Op, Request } from "../../../harness/wire/messages.ts";
 import { filteredChildren, readableDescendants, writesFor } from "../../../spec/models/keeper.ts";
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
@@ -15,7 +16,7 @@ import { FEATURE_FLAGS_PATH, type KeeperRead } from "../../../src/common/protoco
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { keeperChangeOf } from "./expected-writes.ts";
-import { ANYTHING, type Answer, type Op, type Request } from "./messages.ts";
+import { ANYTHING, type Answer } from "./messages.ts";
 
 /** The state in which a request is answered. */
 export interface Reader {

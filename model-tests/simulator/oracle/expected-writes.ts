@@ -4,6 +4,7 @@
  * model of the znodes.
  */
 
+import type { Op, Request } from "../../../harness/wire/messages.ts";
 import { textOf } from "../../../linearizability/checker/replay/requests.ts";
 import { type KeeperChange as ModelChange, writesFor } from "../../../spec/models/keeper.ts";
 import type {
@@ -19,7 +20,7 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { isKeeperChange, type KeeperChange } from "../../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
-import type { Answer, Op, Request } from "./messages.ts";
+import type { Answer } from "./messages.ts";
 
 export interface Expectation {
   /** The tree after the write. */

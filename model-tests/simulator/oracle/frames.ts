@@ -1,6 +1,6 @@
 /**
  * Splits one direction of a client connection into frames, each of which is preceded by its length
- * in four bytes. The simulator does not use the server's decoder for this: that decoder is under
+ * in four bytes. The oracle does not use the server's decoder for this: that decoder is under
  * test, and its frames stay valid only for a short time.
  */
 import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";

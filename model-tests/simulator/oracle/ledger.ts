@@ -7,6 +7,7 @@
  * keeps its session's order. `verdict.require` names the rules, which rules.ts explains.
  */
 
+import type { Request } from "../../../harness/wire/messages.ts";
 import { listsOwned } from "../../../linearizability/checker/replay/lists.ts";
 import { textOf, writeOf } from "../../../linearizability/checker/replay/requests.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
@@ -27,7 +28,7 @@ import {
   type Session,
   type Version,
 } from "./facts.ts";
-import { difference, formatValue, type Request } from "./messages.ts";
+import { difference, formatValue } from "./messages.ts";
 
 /** The leader that proposes a txn. */
 export interface Proposer {
