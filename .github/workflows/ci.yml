@@ -54,8 +54,8 @@ jobs:
       image: node:${{ matrix.node }}-bookworm
       # Tests kill processes, and something has to reap their orphans. strace attaches to running
       # processes. A kubelet needs privileges, and its images cannot be unpacked on the container's
-      # overlay file system.
-      options: --init --cap-add SYS_PTRACE ${{ matrix.part == 'kubernetes' && '--privileged --volume /tmp' || '' }}
+      # overlay file system. The nemesis full-disk needs privileges to mount a small disk.
+      options: --init --cap-add SYS_PTRACE ${{ (matrix.part == 'kubernetes' || matrix.part == 'tiers') && '--privileged --volume /tmp' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:

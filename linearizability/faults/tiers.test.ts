@@ -1,6 +1,7 @@
 /** The run and the checker require the same floors. */
 import { expect, test } from "vitest";
 import { systemOf } from "../../harness/processes/system.ts";
+import { NEMESES } from "../nemeses/index.ts";
 import { floorsOnBusyMachine, planRun, tierPlans } from "./tiers.ts";
 
 const subject = { seed: 1, load: 1, system: systemOf({}) } as const;
@@ -21,6 +22,15 @@ test("a run without such faults requires none", () => {
   for (const { floors } of tierPlans("nightly", subject)) {
     expect(floors.leaderChanges).toBeGreaterThanOrEqual(0);
   }
+});
+
+test("each night has every nemesis that processes can have, and other workloads than the last", () => {
+  const [first, second] = [1, 2].map((seed) => tierPlans("nightly", { ...subject, seed }));
+  const planned = first!.flatMap(({ nemeses }) => nemeses);
+
+  const missing = NEMESES.map(({ name }) => name).filter((name) => !planned.includes(name));
+  expect(missing).toEqual(["clock-drift"]);
+  expect(second![0]!.workloads).not.toEqual(first![0]!.workloads);
 });
 
 test("a busy machine lowers the floors of throughput, and no others", () => {

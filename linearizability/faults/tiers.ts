@@ -58,8 +58,8 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   },
   nightly: {
     about:
-      "all workloads under every nemesis, a minute each, " +
-      "and under all of them at once: some 6 hours",
+      "one run for each nemesis, and one with all at once, 45 minutes; " +
+      "the seed chooses their workloads, and 3 or 5 servers",
   },
   soak: {
     about: "a million operations and more under everything at once, 5 servers: some 90 minutes",
@@ -123,16 +123,16 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
       );
 
     case "nightly": {
-      const names = [
-        ...NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name),
-        EVERYTHING,
-      ];
-      return names.flatMap((nemesis, nemesisIndex) => {
-        const servers = nemesisIndex % 3 === 0 ? 3 : 5;
-        return GROUPS.map((group, groupIndex) =>
-          plan(nemesisIndex * GROUPS.length + groupIndex, servers, 60, group, [nemesis]),
-        );
+      const nemeses = NEMESES.filter(({ needs }) => needs !== "clocks");
+
+      // The pairing shifts with the seed, so that a nemesis meets other workloads the next night.
+      const singles = nemeses.map(({ name, lacks }, index) => {
+        const turn = subject.seed + index;
+        const worksOnThree = !lacks?.({ kind: "zoetrope", servers: 3 });
+        const servers = worksOnThree && turn % 3 !== 0 ? 3 : 5;
+        return plan(index, servers, 35, GROUPS[turn % GROUPS.length]!, [name]);
       });
+      return [...singles, plan(singles.length, 5, 120, ALL, [EVERYTHING])];
     }
 
     case "soak":

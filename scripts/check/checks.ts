@@ -220,10 +220,13 @@ const MODELS: readonly Check[] = [
 const SYSTEMS: readonly Check[] = [
   {
     name: "tiers",
-    shows: "the README's fault run is valid; at night also a loss of power and the tier standard",
+    shows: "the README's fault run is valid; at night also the tier standard, and each nemesis",
     seconds: 130,
     program: "test/tiers",
-    args: ({ isNightly }) => (isNightly ? ["smoke", "power-loss", "standard"] : ["smoke"]),
+    args: ({ seed, isNightly }) => [
+      ...(isNightly ? ["smoke", "power-loss", "standard", "nightly"] : ["smoke"]),
+      ...(seed === undefined ? [] : [`--seed=${seed}`]),
+    ],
     runsAlone: true,
   },
   {

@@ -6,13 +6,14 @@ import { readFileSync } from "node:fs";
 import { Argument } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
-import { commandLine, runTool } from "../../src/cli/command-line.ts";
+import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
 
 /** The options that each job adds to `npm run faults`. */
 const JOBS = {
-  smoke: "",
-  "power-loss": " -- --nemesis lost-writes --workload register,set --seconds 80",
-  standard: " -- --tier standard",
+  smoke: [],
+  "power-loss": ["--nemesis lost-writes", "--workload register,set", "--seconds 80"],
+  standard: ["--tier standard"],
+  nightly: ["--tier nightly"],
 };
 type Job = keyof typeof JOBS;
 
@@ -20,14 +21,16 @@ const command = commandLine(
   "npm run check -- tiers",
   `Runs the README's line, npm run faults && npm run check:linearizability, in a shell. The job
   smoke is that line as it is (two minutes). In power-loss, the servers lose what they have not
-  synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The last two
-  need strace. Each run draws a new seed, prints the command that repeats it, and is kept in the
-  folder runs.
+  synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The job
+  nightly makes a run for each nemesis (an hour), and needs root. All but smoke need strace. Each
+  run prints the command that repeats it, and is kept in the folder runs.
 
   Exit code: 0 all nemeses have acted and all guarantees held, 1 otherwise, 2 wrong usage.`,
-).addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]));
+)
+  .addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]))
+  .option("--seed <n>", "the seed of each job (default: a new one)", integer(0));
 
-await runTool(command, async (jobs) => {
+await runTool(command, async (jobs, { seed }) => {
   const readme = readFileSync(inCheckout("README.md"), "utf8");
   const line = /^npm run faults && [^#\n]*/m.exec(readme)?.[0].trim();
   if (line === undefined) {
@@ -37,7 +40,10 @@ await runTool(command, async (jobs) => {
 
   let failures = 0;
   for (const job of jobs.length === 0 ? (["smoke"] as const) : jobs) {
-    const problem = await problemOf(line.replace(" &&", `${JOBS[job]} &&`));
+    const options = [...JOBS[job], ...(seed === undefined ? [] : [`--seed ${seed}`])];
+    const added = options.length === 0 ? "" : ` -- ${options.join(" ")}`;
+
+    const problem = await problemOf(line.replace(" &&", `${added} &&`));
     console.log(problem === null ? `ok    ${job}` : `FAIL  ${job}: ${problem}`);
     if (problem !== null) failures++;
   }
