@@ -211,7 +211,10 @@ export class LeadershipTransfer {
 
     QUORUM_UNREACHABLE: () => {
       const { member, config } = this.#options;
-      if (this.#paused !== null) return false;
+
+      // A leader can commit without election connections. An observer often has none to the
+      // voters that have restarted since its last election.
+      if (this.#paused !== null || member.peer.hasTag("established")) return false;
       return !isQuorum(member.quorum, (id) => id === config.serverId || member.reaches(id));
     },
 
