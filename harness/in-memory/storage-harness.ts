@@ -110,6 +110,9 @@ export class StorageHarness {
   /** How often a snapshot has paused. A test continues it with `resumeSnapshot`. */
   pauses = 0;
 
+  /** Whether a snapshot is under way, and may pick up the txns that are applied now. */
+  isWritingSnapshot = false;
+
   readonly #timers = new Timers(() => this.pauses++);
   #nowMs = 0;
 
@@ -140,6 +143,9 @@ export class StorageHarness {
         },
         wallMs: () => BEGINNING_MS,
         random,
+      },
+      stepped: (chart, _from, _event, to) => {
+        if (chart === "storage") this.isWritingSnapshot = /throttled|requested/.test(to);
       },
       pacing: { timers: this.#timers, turn: () => ({ index: 0, count: 1 }) },
       config: { ...SMALL_STORAGE, ...config },

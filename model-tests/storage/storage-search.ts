@@ -47,6 +47,8 @@ class Script {
   readonly disk: FakeDisk;
   /** The server's txns. While they are being replaced, the previous history is the second entry. */
   histories: Txn[][] = [[]];
+  /** The txns that a leader has made the server remove. */
+  readonly truncated: Txn[] = [];
   /** The last zxid that the storage has reported as durable. */
   acknowledged = ZERO_ZXID;
   /** The last zxid that the server knows to be committed. */
@@ -56,6 +58,8 @@ class Script {
   readonly #random: Random;
   #server!: StorageHarness;
   #last = ZERO_ZXID;
+  /** The last txn that was applied while a snapshot was being written. */
+  #inSnapshot = ZERO_ZXID;
 
   constructor(seed: number) {
     this.#random = new Random(seed);
@@ -97,6 +101,7 @@ class Script {
       this.histories[0]!.push(txn);
       if (isLogged) this.#server.storage.log.append(txn.zxid, entry);
       this.#server.database.apply(txn);
+      if (this.#server.isWritingSnapshot) this.#inSnapshot = txn.zxid;
     }
     this.#server.storage.log.flush();
   }
@@ -189,7 +194,10 @@ class Script {
   *#dropUncommitted(): Generator<void, Zxid> {
     while (!this.#server.storage.isQuiet) yield* this.#step();
     yield* this.epoch();
+
+    this.committed = Math.max(this.committed, this.#inSnapshot) as Zxid;
     this.acknowledged = this.committed;
+    this.truncated.push(...this.histories[0]!.filter(({ zxid }) => zxid > this.committed));
     return this.committed;
   }
 
@@ -197,6 +205,7 @@ class Script {
     this.histories = [this.histories[0]!.filter((txn) => txn.zxid <= zxid)];
     this.#last = zxid;
     this.acknowledged = zxid;
+    this.#inSnapshot = Math.min(this.#inSnapshot, zxid) as Zxid;
   }
 
   /** Starts a job, and lets the disk work until the storage reports a fact of this type. */
@@ -223,7 +232,7 @@ class Script {
 /** What is wrong with a server that has recovered and should have `minZxid`; null if nothing is. */
 function wrongWith(
   { lastZxid, treeState, failure }: StorageHarness,
-  { histories }: Script,
+  { histories }: Pick<Script, "histories">,
   minZxid: Zxid,
 ): string | null {
   if (lastZxid === undefined) return `it does not start: ${failure}`;
@@ -361,9 +370,17 @@ export function damage(seed: number): void {
       const starts = server.failure === undefined;
       if (!starts) noticed++;
 
+      // An old copy of a log can bring back truncated txns. That is not noticed
+      // (docs/guarantees.md), but the server must still have all committed ones.
+      const isOldCopy = damaged !== null && versions.get(name)?.includes(damaged);
+      const returned = script.truncated.filter(
+        ({ zxid }) => isOldCopy && server.replayed.includes(zxid),
+      );
+      const histories = [[...script.histories[0]!, ...returned].sort((a, b) => a.zxid - b.zxid)];
+
       const wrong =
         wrongWithDiffs(running, script) ??
-        (starts ? wrongWith(server, script, script.committed) : null);
+        (starts ? wrongWith(server, { histories }, script.committed) : null);
       assert(wrong === null, `${name} ${how}: ${wrong}`);
     }
   }
