@@ -38,7 +38,7 @@ export interface Content {
   /** The voters that the files name; none if they name nobody. */
   readonly voters: readonly number[];
 
-  /** Whether a standalone server has written the end of the history. */
+  /** Whether one server alone has written the end of the history, and `voters` does not say so. */
   readonly hasRunAlone: boolean;
 
   /** Whether old logs may be missing, so that a server cannot look up old txns. */
@@ -286,7 +286,10 @@ function mayFollow(content: Content, leader: Content): boolean {
   // changes. Only a standalone server that never had a node knows that it has nothing to offer.
   const hasNothingToKeep = content.hasRunAlone && content.atMost === EMPTY;
   const hasRunApart = hasGoneOnAlone(content) && content.line !== leader.line && !hasNothingToKeep;
-  const mayOutvote = hasRunApart && !includes(content.atLeast, leader.atMost);
+
+  // So may a restored server against a standalone one: both vote with the epoch 0.
+  const hasLaterZxids = hasRunApart || (content.kind === "restored" && leader.kind !== "restored");
+  const mayOutvote = hasLaterZxids && !includes(content.atLeast, leader.atMost);
 
   const isHindered = areForeign || isRestoreHalfDone || isInDoubt || mayOutvote;
   return includes(leader.atLeast, content.atMost) && !isHindered;

@@ -149,14 +149,19 @@ function putCopy(
     isMarked || (hasNeverBeenMember && !leavesOthers) ? "committed" : "unmarked";
 
   // The epoch files that stay behind may contradict the log of another ensemble, or a later one.
+  // An ensemble of one has had later epochs, even if it has changed no node.
+  const hasLedItself = content.voters.length === 1;
   const fitsEpochFiles =
-    before.ensemble === content.ensemble && includes(before.atLeast, content.atMost);
+    !hasLedItself &&
+    before.ensemble === content.ensemble &&
+    includes(before.atLeast, content.atMost);
   if (leavesOthers && !fitsEpochFiles) kind = "damaged";
 
   // The voters are named in the file currentEpoch.
   const keptVoters = leavesOthers ? before.voters : [];
   const voters = selection === "snapshots and logs" ? keptVoters : content.voters;
-  installation.touch(host, { ...content, kind, voters });
+  const hasRunAlone = content.hasRunAlone || (hasLedItself && voters.length !== 1);
+  installation.touch(host, { ...content, kind, voters, hasRunAlone });
 }
 
 const plainCopies = ({ copies }: Installation) =>
