@@ -12,6 +12,9 @@ const RUNS = Number(process.env["RECIPE_RUNS"] ?? 25);
 
 /** With so many runs, each model must have come upon what it is there for. */
 const ENOUGH_RUNS = 20;
+
+/** A seed may miss a rare outcome in its usual runs. It then gets up to this many more. */
+const MAX_FURTHER_RUNS = 150;
 const SHRINK_WITHIN_MS = 30_000;
 
 const HOLDING = [
@@ -40,12 +43,13 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const hasItsTurn = shareOf(MODELS, share).some(([other]) => other === name);
   const runs = hasItsTurn ? RUNS : Math.ceil(RUNS / share.count);
 
-  const options = { seed, numRuns: runs, unbiased: true };
-  let result = await fc.check(recipeProperty(model, seen), { ...options, endOnFailure: true });
+  const check = async (options: { seed: number; numRuns: number }): Promise<void> => {
+    const parameters = { ...options, unbiased: true };
+    let result = await fc.check(recipeProperty(model, seen), { ...parameters, endOnFailure: true });
+    if (!result.failed) return;
 
-  if (result.failed) {
     const shrinking = {
-      ...options,
+      ...parameters,
       path: result.counterexamplePath ?? "",
       interruptAfterTimeLimit: SHRINK_WITHIN_MS,
     };
@@ -58,11 +62,15 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
       `${result.errorInstance}\nSchedule, faults, commands: ${result.counterexample}\n` +
         `To repeat it: ${replay}`,
     );
-  }
+  };
 
-  if (runs >= ENOUGH_RUNS) {
-    expect([...seen.keys()]).toEqual(
-      expect.arrayContaining([...expected, "a call has given up", "a session has expired"]),
-    );
+  await check({ seed, numRuns: runs });
+  if (runs < ENOUGH_RUNS) return;
+
+  const wanted = [...expected, "a call has given up", "a session has expired"];
+  const missing = () => wanted.filter((outcome) => !seen.has(outcome));
+  for (let run = 1; run <= MAX_FURTHER_RUNS && missing().length > 0; run++) {
+    await check({ seed: seed + run * MODELS.length, numRuns: 1 });
   }
+  expect(missing(), "outcomes that no run has had").toEqual([]);
 });
