@@ -11,8 +11,9 @@
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { hex } from "../findings/describe.ts";
-import { clientDid, clientsRequest } from "../findings/phrases.ts";
+import { clientDid } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
+import { duplicateZxid } from "./duplicate-zxid.ts";
 import { type Effect, effectsOf, withoutNumber } from "./effects.ts";
 import { lowerBound } from "./merged-log.ts";
 import { Fate, isOrderedError, isStateError, type Timeline } from "./timeline.ts";
@@ -120,7 +121,7 @@ class BlackBox {
   #placeAnswered(i: number, zxid: number): void {
     const other = this.#taken.get(zxid);
     if (other !== undefined) {
-      this.#reportDuplicateZxid(i, other, zxid);
+      this.#findings.add(duplicateZxid(this.#history, i, other, zxid));
       return;
     }
 
@@ -249,22 +250,6 @@ class BlackBox {
       line: operations.completeLine[seenBy]!,
       zxid,
       path,
-    });
-  }
-
-  #reportDuplicateZxid(i: number, other: number, zxid: number): void {
-    const { operations } = this.#history;
-    this.#findings.add({
-      property: "Z3 total order",
-      rule: "3 uniqueness",
-      anomaly: "two writes with one zxid",
-      summary:
-        `The servers gave the same zxid, ${hex(zxid)}, to two writes: ` +
-        `${clientsRequest(operations, other)}, and ${clientsRequest(operations, i)}. But each ` +
-        "write must have its own place in the order.",
-      ops: [i, other],
-      line: operations.completeLine[i]!,
-      zxid,
     });
   }
 

@@ -17,8 +17,9 @@ import { MOVE_CXID } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { hex } from "../findings/describe.ts";
-import { clientDid, clientsRequest, request } from "../findings/phrases.ts";
+import { clientDid, request } from "../findings/phrases.ts";
 import type { Findings } from "../findings/violation.ts";
+import { duplicateZxid } from "./duplicate-zxid.ts";
 import { describeTxn, type MergedLog } from "./merged-log.ts";
 import { mayCause, writeOf } from "./requests.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
@@ -155,18 +156,7 @@ class Resolver {
 
     const other = this.#op[row]!;
     if (other >= 0) {
-      this.#findings.add({
-        property: "Z3 total order",
-        rule: "3 uniqueness",
-        anomaly: "two writes with one zxid",
-        summary:
-          `The servers gave the same zxid, ${hex(zxid)}, to two writes: ` +
-          `${clientsRequest(operations, other)}, and ${clientsRequest(operations, i)}. But each ` +
-          "write must have its own place in the order.",
-        ops: [i, other],
-        line: operations.completeLine[i]!,
-        zxid,
-      });
+      this.#findings.add(duplicateZxid(this.#history, i, other, zxid));
       return;
     }
 
