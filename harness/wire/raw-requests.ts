@@ -22,6 +22,7 @@ import {
   GetDataRequest,
   ReconfigRequest,
   type RecordOf,
+  RemoveWatchesRequest,
   SetACLRequest,
   SetDataRequest,
   SetWatches,
@@ -140,7 +141,7 @@ export const checkWatches = (path: string, type: number): RawRequest => [
 
 export const removeWatches = (path: string, type: number): RawRequest => [
   OpCode.removeWatches,
-  (writer) => CheckWatchesRequest.write(writer, { path, type }),
+  (writer) => RemoveWatchesRequest.write(writer, { path, type }),
 ];
 
 type Paths = readonly string[];
