@@ -4,7 +4,7 @@
  *
  * - The replay (`replay/`) takes the zxids in the answers as the order of the operations, and
  *   replays the operations in that order.
- * - The search (`search/`) ignores zxids, and searches for any legal order.
+ * - The search (`search/`) trusts no zxid, and searches for any legal order.
  *
  * They share no code, so that an error in one is revealed by the other. If the search finds no
  * order, the diagnosis (`diagnosis/`) names the guarantee that is broken.
@@ -88,7 +88,7 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     budgets: isViolated ? budgets.slice(0, 1) : budgets,
     progress,
     merges: replay === null || logs === null,
-    triesZxids: replay !== null && logs === null && !isViolated,
+    triesZxids: replay !== null && !isViolated,
   };
   const search =
     only === "replay" || !hasAllWrites(history) ? null : checkBySearch(history, searchOptions);

@@ -191,3 +191,21 @@ test("a search stops at its budget even if most attempts lead to known states", 
   expect(search.steps).toBe(100_000);
   expect(search.size).toBeLessThan(1000);
 });
+
+test("the order of the zxids is no excuse for writes that took effect against the clock", () => {
+  const historyWriter = new HistoryWriter();
+  const [first, second] = [historyWriter.actor(1), historyWriter.actor(2)];
+  historyWriter.answer(historyWriter.ask(first, create("/a", "", "persistent")));
+  historyWriter.answer(historyWriter.ask(first, setData("/a", "x")));
+  historyWriter.answer(historyWriter.ask(second, setData("/a", "x")));
+
+  const lines = historyWriter.end();
+  const options = { triesZxids: true, merges: false };
+  expect(checkBySearch(historyOf(lines), options).result).toBe("valid");
+
+  const [, earlier, later] = lines.filter((line) => line.kind === "ok");
+  const { zxid, res } = earlier!;
+  Object.assign(earlier!, { zxid: later!.zxid, res: later!.res });
+  Object.assign(later!, { zxid, res });
+  expect(checkBySearch(historyOf(lines), options).result).toBe("invalid");
+});

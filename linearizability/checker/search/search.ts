@@ -1,6 +1,6 @@
 /**
  * The search, one of the checker's two algorithms (B): looks for any legal order of the operations.
- * As an independent second opinion, it uses no zxids and shares no code with the replay, which
+ * As an independent second opinion, it trusts no zxid and shares no code with the replay, which
  * replays in zxid order.
  *
  * The history is divided into partitions (groups of znodes that can be judged alone), and Wing,
@@ -20,7 +20,7 @@ import { joined, type Partition, parentOf, partition } from "./partitions.ts";
 import type { Problem } from "./problem.ts";
 import { Search } from "./wgl.ts";
 import { ZnodeModel } from "./znode-model.ts";
-import { ZxidHints } from "./zxid-hints.ts";
+import { respectsTime, ZxidHints } from "./zxid-hints.ts";
 
 /**
  * Maximum number of states per partition in each round. After the last round, the result is
@@ -265,7 +265,11 @@ class PartitionedSearch {
       : group.problem;
 
     const order = this.#hints?.orderOf(problem);
-    return order && { ...group, problem, order };
+    if (order === undefined) return undefined;
+
+    // The zxids may be wrong. Without a merge, nothing else compares their order with the clock.
+    if (this.#options.merges === false && !respectsTime(problem, order)) return undefined;
+    return { ...group, problem, order };
   }
 
   /** undefined if the partitions cannot be judged together. */

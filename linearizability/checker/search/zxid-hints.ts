@@ -1,7 +1,7 @@
 /**
  * Finds an order for a partition quickly, by putting the answered operations in the order of their
  * zxids. Only lost writes and the ends of sessions are then left to be placed. The result is merely
- * a proposal: `merge.ts` checks it against the clock and the clients' own order.
+ * a proposal: `merge.ts` or `respectsTime` must check it against the clock.
  */
 import { bisectLeft, bisectRight } from "d3-array";
 import { isWrite, type Operations, Outcome } from "../../history/operations.ts";
@@ -71,4 +71,15 @@ export class ZxidHints {
   #highestAmong(answers: number): number {
     return this.#highest[answers - 1] ?? -1;
   }
+}
+
+/** Whether no entry of this order had ended before one of its predecessors was called. */
+export function respectsTime({ entries }: Problem, order: readonly number[]): boolean {
+  let latestCall = Number.NEGATIVE_INFINITY;
+  for (const index of order) {
+    const { call, end } = entries[index]!;
+    if (end < latestCall) return false;
+    latestCall = Math.max(latestCall, call);
+  }
+  return true;
 }
