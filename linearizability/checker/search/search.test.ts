@@ -194,7 +194,8 @@ test("a search stops at its budget even if most attempts lead to known states", 
 
 test("the order of the zxids is no excuse for writes that took effect against the clock", () => {
   const historyWriter = new HistoryWriter();
-  const [first, second] = [historyWriter.actor(1), historyWriter.actor(2)];
+  const first = historyWriter.actor(1);
+  const second = historyWriter.actor(2);
   historyWriter.answer(historyWriter.ask(first, create("/a", "", "persistent")));
   historyWriter.answer(historyWriter.ask(first, setData("/a", "x")));
   historyWriter.answer(historyWriter.ask(second, setData("/a", "x")));
