@@ -118,7 +118,7 @@ describe("a changed storage is detected:", () => {
   });
 
   test("the log keeps the txns after a leader's tree", async () => {
-    vi.spyOn(LogWriter.prototype, "replaceHistory").mockImplementation(() => {});
+    vi.spyOn(LogWriter.prototype, "replaceHistory").mockImplementation(LogWriter.prototype.hold);
     expect(await mismatch()).toContain('Expected "log ends at 2", but saw "log ends at 3"');
   });
 });

@@ -81,7 +81,6 @@ export function hasZxidOrder(history: History, fates: ReadonlyMap<number, number
       return isLegalZxidOrder(
         operations,
         items.filter(({ zxid }) => zxid > 0),
-        fates !== null,
       );
     }
 
@@ -104,15 +103,8 @@ export function hasZxidOrder(history: History, fates: ReadonlyMap<number, number
   return assign(0);
 }
 
-/**
- * Whether the order of the items' zxids respects all constraints and explains all answers.
- * `prefix`: whether to require that a prefix of a connection's unanswered writes took effect.
- */
-function isLegalZxidOrder(
-  operations: Operations,
-  items: readonly Item[],
-  prefix: boolean,
-): boolean {
+/** Whether the order of the items' zxids respects all constraints and explains all answers. */
+function isLegalZxidOrder(operations: Operations, items: readonly Item[]): boolean {
   const isUpdate = ({ op }: Item): boolean => isWrite(operations.op[op]!);
 
   // A read at a zxid has seen the write with that zxid.
@@ -123,7 +115,7 @@ function isLegalZxidOrder(
     for (const y of items) if (x !== y && comesBefore(x, y) && !precedes(x, y)) return false;
   }
 
-  if (prefix && hasHole(operations, items)) return false;
+  if (hasHole(operations, items)) return false;
 
   const order = [...items].sort(
     (x, y) => x.zxid - y.zxid || Number(isUpdate(y)) - Number(isUpdate(x)),
