@@ -4,13 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { areCollected } from "../../../harness/are-collected.ts";
-import {
-  NO_ZXID,
-  type ServerId,
-  type SessionId,
-  ZERO_ZXID,
-  type Zxid,
-} from "../../../spec/vocabulary.ts";
+import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { makeTxn } from "../../common/protocol/txn.ts";
 import { PendingRequest, RequestQueue } from "../requests/connection/request-queue.ts";
@@ -40,7 +34,7 @@ test("a leader keeps no committed proposal", async () => {
 test("a learner keeps no committed proposal", async () => {
   const nothing = (): void => {};
   const broadcast = new LearnerBroadcast({
-    lastDelivered: () => NO_ZXID,
+    lastDelivered: () => ZERO_ZXID,
     log: nothing,
     deliver: nothing,
     ack: nothing,

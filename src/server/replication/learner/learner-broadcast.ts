@@ -7,7 +7,7 @@
  * An "entry" is a serialized txn.
  */
 
-import type { Zxid } from "../../../../spec/vocabulary.ts";
+import { follows, type Zxid } from "../../../../spec/vocabulary.ts";
 import { threshold } from "../../../common/threshold.ts";
 
 /** The state as plain data, which the model checker stores between steps instead of the object. */
@@ -88,12 +88,14 @@ export class LearnerBroadcast {
   /** Logs a proposal. It is acknowledged by `appended`, and applied by `commit`. */
   proposal(zxid: Zxid, entry: Buffer): void {
     // This server may have received the txn already, during synchronization.
-    const last = this.#unacked[this.#unacked.length - 1];
-    if (zxid <= (last ?? this.#options.lastDelivered())) return;
+    const lastProposal = this.#unacked[this.#unacked.length - 1];
+    const last = lastProposal ?? this.#options.lastDelivered();
+    if (zxid <= last) return;
 
     // An ack covers all earlier zxids, so after a gap it would vouch for a txn that is missing
-    // here.
-    if (last !== undefined && zxid !== last + 1) {
+    // here. Only the first proposal may begin a new epoch.
+    const isNext = lastProposal === undefined ? follows(last, zxid) : zxid === last + 1;
+    if (!isNext) {
       this.#options.broken(
         `the leader proposed transaction 0x${zxid.toString(16)}, which is not the next one ` +
           `after 0x${last.toString(16)}`,
@@ -139,7 +141,7 @@ export class LearnerBroadcast {
   /** Logs and applies a committed txn, which an observer receives without a proposal. */
   inform(zxid: Zxid, entry: Buffer): void {
     const hasUncommitted = this.#oldest < this.#zxids.length;
-    if (zxid <= this.#options.lastDelivered() || hasUncommitted) {
+    if (!follows(this.#options.lastDelivered(), zxid) || hasUncommitted) {
       this.#options.broken(
         `the leader sent the committed transaction 0x${zxid.toString(16)} out of order`,
       );

@@ -91,10 +91,10 @@ describe("the history of a synchronization", () => {
   });
 });
 
-function broadcast() {
+function broadcast(lastDelivered = NO_ZXID) {
   const out: string[] = [];
   const it = new LearnerBroadcast({
-    lastDelivered: () => NO_ZXID,
+    lastDelivered: () => lastDelivered,
     log: (zxid) => out.push(`log ${short(zxid)}`),
     deliver: (zxid) => out.push(`deliver ${short(zxid)}`),
     ack: (zxid) => out.push(`ack ${short(zxid)}`),
@@ -129,6 +129,26 @@ describe("a learner's broadcast phase", () => {
       "log 1",
       "the leader proposed transaction 0x100000003, which is not the next one after 0x100000001",
     ]);
+  });
+
+  describe.each(["proposal", "inform"] as const)("the first %s after the history", (packet) => {
+    test.each([
+      ["is the next txn of the epoch", z(5)],
+      ["begins a later epoch", z(1, 3)],
+    ])("is logged if it %s", (_, zxid) => {
+      const { it, out } = broadcast(z(4));
+      it[packet](zxid, ENTRY);
+      expect(out()).toContain(`log ${short(zxid)}`);
+    });
+
+    test.each([
+      ["a txn of the epoch", z(6)],
+      ["the first txn of a later epoch", z(2, 3)],
+    ])("is refused if it leaves out %s", (_, zxid) => {
+      const { it, out } = broadcast(z(4));
+      it[packet](zxid, ENTRY);
+      expect(out()).toEqual([expect.stringMatching(/not the next one|out of order/)]);
+    });
   });
 
   // Acknowledged and applied txns are removed from the start of the lists occasionally.
