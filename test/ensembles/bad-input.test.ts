@@ -8,6 +8,7 @@ import {
   readdirSync,
   readFileSync,
   readSync,
+  renameSync,
   statSync,
   truncateSync,
   writeSync,
@@ -248,6 +249,24 @@ describe("damaged disks", () => {
     server.start();
     await server.serves();
     expect(await countOf(server)).toBe(200);
+  });
+
+  test("a snapshot with the highest possible zxid stops the server at its first write", async () => {
+    await using ensemble = await startEnsemble({ servers: 1 });
+    const server = ensemble.servers[0]!;
+    const snapshot = (zxid: number) =>
+      join(server.directory, "version-2", `snapshot.${zxid.toString(16)}`);
+
+    await server.stop();
+    renameSync(snapshot(0), snapshot(Number.MAX_SAFE_INTEGER));
+    server.start();
+    await server.serves();
+
+    const client = connect(server.address);
+    await until("the server to stop", () => !server.running);
+    await client.close();
+    expect(server.log).toMatch(/ERROR .*the highest possible zxid/);
+    expect(server.log).not.toContain("This is a bug");
   });
 
   function flipBit(file: string, offset: number): void {

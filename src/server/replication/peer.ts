@@ -759,7 +759,7 @@ export class Peer implements ReconfigurablePeer {
       mode: "standalone",
       voters: () => [],
       ping: () => {},
-      exhausted: () => {},
+      exhausted: () => this.chart.send(NO_ZXID_LEFT),
     });
     this.roles.standalone = primary;
 
@@ -772,6 +772,15 @@ export class Peer implements ReconfigurablePeer {
     this.roles.standalone = null;
   }
 }
+
+/** No server lives long enough to use up all zxids, so the cause is in its files. */
+const NO_ZXID_LEFT = {
+  type: "STORAGE_FAILED",
+  code: "EOVERFLOW",
+  message:
+    "the data files end at the highest possible zxid, so this server cannot write. Copy the " +
+    "znodes to a new server with: zoetrope restore DATA_DIR --into HOST:PORT",
+} as const;
 
 /** The role that the peer chart has opened; the others are null. */
 export interface Roles {

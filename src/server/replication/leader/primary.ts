@@ -12,6 +12,7 @@ import {
   type Epoch,
   epochOf,
   formatSessionId,
+  MAX_EPOCH,
   type ServerId,
   type SessionId,
   type Zxid,
@@ -573,16 +574,17 @@ export class Primary implements Upstream {
 
   /**
    * Called when the zxids of the epoch are used up. A leader must end its role, because only an
-   * election can agree on a new epoch. A standalone server continues in the next one.
+   * election can agree on a new epoch. A standalone server continues in the next one, if any.
    * @returns whether this server can go on proposing
    */
   #startNextEpoch(): boolean {
-    if (this.mode === "leader") {
+    const nextEpoch = (epochOf(this.broadcast.lastProposed) + 1) as Epoch;
+    if (this.mode === "leader" || nextEpoch > MAX_EPOCH) {
       this.#reportExhaustion();
       return false;
     }
 
-    this.broadcast.continueInEpoch((epochOf(this.broadcast.lastProposed) + 1) as Epoch);
+    this.broadcast.continueInEpoch(nextEpoch);
     return true;
   }
 }
