@@ -288,8 +288,8 @@ export class Server implements OperatedServer {
     this.#log({
       level: "warn",
       message:
-        "an event that its chart does not expect is ignored. This is a bug in " +
-        "Zoetrope; please report it",
+        "an event that its chart does not expect is ignored. Unless another server has sent " +
+        "a packet out of turn, this is a bug in Zoetrope; please report it",
       data: { chart, state, event },
     });
   };

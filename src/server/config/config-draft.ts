@@ -194,7 +194,7 @@ export class ConfigDraft {
 
     this.warnings.push(
       `${placeText(place)}: ${key}=${shown} is wrong; expected ${rule.expected}. ` +
-        `As with Apache ZooKeeper, ${outcome.replacedBy} is used.`,
+        `Instead, ${outcome.replacedBy} is used.`,
     );
   }
 }

@@ -421,8 +421,7 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
     const { config, warnings } = parsed(line);
     expect(config).toMatchObject(settings);
     expect(warnings.at(-1)).toBe(
-      `zoo.cfg line 10: ${line} is wrong; expected ${expected}. ` +
-        `As with Apache ZooKeeper, ${instead} is used.`,
+      `zoo.cfg line 10: ${line} is wrong; expected ${expected}. ` + `Instead, ${instead} is used.`,
     );
   });
 

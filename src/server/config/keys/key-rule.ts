@@ -30,7 +30,7 @@ export interface KeyRule {
   /** Whether messages must hide the value. */
   readonly isSecret: boolean;
 
-  /** Stores the value, or the one that Apache ZooKeeper uses instead if it is wrong. */
+  /** Stores the value, or its substitute if it is wrong. */
   readonly apply: (settings: MutableSettings, value: string, defaults: Settings) => Outcome;
 }
 

@@ -19,8 +19,8 @@ export interface ValueKind<T> {
   /** Returns undefined if the value is wrong. */
   readonly parse: (text: string) => T | undefined;
   /**
-   * Returns the value that Apache ZooKeeper uses instead of a wrong one: null for the key's
-   * default, and undefined if there is no substitute.
+   * Returns the value that is used instead of a wrong one: null for the key's default, and
+   * undefined if there is no substitute.
    */
   readonly substitute?: (text: string) => Substitute<T> | null | undefined;
   /** Whether messages must hide the value. */
