@@ -89,6 +89,7 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
     progress,
     merges: replay === null || logs === null,
     triesZxids: replay !== null && !isViolated,
+    loggedZxids: logs !== null && replay?.timeline.complete ? replay.timeline.orderedAt : undefined,
   };
   const search =
     only === "replay" || !hasAllWrites(history) ? null : checkBySearch(history, searchOptions);

@@ -5,10 +5,13 @@
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
+import { checkHistory } from "../check-history.ts";
+import { serverLogOf } from "../replay/server-log.ts";
 import { LegalHistoryGenerator } from "../self-test/history-generator.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
+import { logOf } from "../self-test/txns.ts";
 import type { Entry } from "./problem.ts";
 import { checkBySearch } from "./search.ts";
 import { Search } from "./wgl.ts";
@@ -209,4 +212,54 @@ test("the order of the zxids is no excuse for writes that took effect against th
   Object.assign(earlier!, { zxid: later!.zxid, res: later!.res });
   Object.assign(later!, { zxid, res });
   expect(checkBySearch(historyOf(lines), options).result).toBe("invalid");
+});
+
+/**
+ * Twelve clients lose a sequential create each, of which ten take effect, in reverse order. That
+ * order shows only at the end, when the nodes are read.
+ */
+function queueWithLostCreates() {
+  const historyWriter = new HistoryWriter();
+  const consumer = historyWriter.actor(1);
+  const producers = Array.from({ length: 12 }, (_, i) => historyWriter.actor(i + 2));
+  const enqueue = (data: string) => create("/q/", data, "persistentSequential");
+  historyWriter.answer(historyWriter.ask(consumer, create("/q", "", "persistent")));
+
+  const lost = producers.map((producer, i) => historyWriter.ask(producer, enqueue(`item ${i}`)));
+  for (const request of lost.slice(2).reverse()) historyWriter.order(request);
+  for (const producer of producers) historyWriter.lose(producer);
+
+  historyWriter.answer(historyWriter.ask(consumer, enqueue("last")));
+  for (let i = 0; i < 10; i++) {
+    const args = { path: `/q/000000000${i}` };
+    historyWriter.answer(historyWriter.ask(consumer, { op: "getData", args }));
+  }
+  return historyWriter;
+}
+
+test("with logs, the order of lost writes need not be guessed", () => {
+  const historyWriter = queueWithLostCreates();
+  const history = historyOf(historyWriter.end());
+  const logs = [serverLogOf(1, [logOf(historyWriter.txns)])];
+  const options = { logs, tickTimeMs: 2000, budgets: [1000] };
+
+  expect(checkHistory(history, options).search?.result).toBe("valid");
+});
+
+test("a log is no excuse for a lost write that took effect before it was sent", () => {
+  const historyWriter = new HistoryWriter();
+  const writer = historyWriter.actor(1);
+  const other = historyWriter.actor(2);
+  historyWriter.answer(historyWriter.ask(writer, create("/a", "", "persistent")));
+  const answer = historyWriter.answer(historyWriter.ask(other, setData("/a", "x")));
+  historyWriter.ask(writer, setData("/a", "y"));
+  historyWriter.lose(writer);
+
+  // The answer and the log now say that the lost write came first.
+  Object.assign(answer, { res: { stat: { version: 2 } } });
+  const history = historyOf(historyWriter.end());
+  const loggedZxids = Float64Array.of(-1, -1, history.operations.zxid[1]! - 0.5);
+
+  const { result } = checkBySearch(history, { triesZxids: true, merges: false, loggedZxids });
+  expect(result).toBe("invalid");
 });

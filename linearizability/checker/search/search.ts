@@ -45,6 +45,12 @@ export interface SearchOptions {
 
   /** Whether the order of the zxids is tried first. That saves time, and changes no result. */
   readonly triesZxids?: boolean;
+
+  /**
+   * By operation: the zxid that the servers' logs have for a lost write; -1 if they do not have it.
+   * It completes the order of the zxids, and is trusted no more than they are.
+   */
+  readonly loggedZxids?: Float64Array | undefined;
 }
 
 export interface SearchVerdict {
@@ -174,7 +180,9 @@ class PartitionedSearch {
   constructor(history: History, options: SearchOptions) {
     this.#constraints = new Constraints(history, options.rules ?? ALL_RULES);
     this.#options = options;
-    this.#hints = options.triesZxids ? new ZxidHints(history.operations) : null;
+    this.#hints = options.triesZxids
+      ? new ZxidHints(history.operations, options.loggedZxids)
+      : null;
 
     // left-out.ts reports these znodes, unless the replay has judged them with the logs.
     const isChangedByKeeper = changedByKeeper(history.operations);

@@ -1,7 +1,7 @@
 /**
- * Finds an order for a partition quickly, by putting the answered operations in the order of their
- * zxids. Only lost writes and the ends of sessions are then left to be placed. The result is merely
- * a proposal: `merge.ts` or `respectsTime` must check it against the clock.
+ * Finds an order for a partition quickly, by putting the operations in the order of their zxids.
+ * Only the ends of sessions and, without logs, the lost writes are then left to be placed. The
+ * result is merely a proposal: `merge.ts` or `respectsTime` must check it against the clock.
  */
 import { bisectLeft, bisectRight } from "d3-array";
 import { isWrite, type Operations, Outcome } from "../../history/operations.ts";
@@ -15,6 +15,7 @@ const STATES_PER_ENTRY = 10;
 
 export class ZxidHints {
   readonly #operations: Operations;
+  readonly #knowsLostWrites: boolean;
 
   /** By operation: its position in the order of zxids; -1 if it has no zxid. */
   readonly #ranks: Int32Array;
@@ -23,13 +24,19 @@ export class ZxidHints {
   readonly #times: Float64Array;
   readonly #highest: Int32Array;
 
-  constructor(operations: Operations) {
-    const { count, zxid, outcome, op, completed } = operations;
-    const ranked = Array.from({ length: count }, (_, i) => i).filter((i) => zxid[i]! >= 0);
+  /** @param loggedZxids see `SearchOptions` */
+  constructor(operations: Operations, loggedZxids?: Float64Array) {
+    const { count, outcome, op, completed } = operations;
     this.#operations = operations;
+    this.#knowsLostWrites = loggedZxids !== undefined;
+
+    const zxid = operations.zxid.map((answered, i) =>
+      outcome[i] === Outcome.info ? (loggedZxids?.[i] ?? answered) : answered,
+    );
+    const ranked = Array.from({ length: count }, (_, i) => i).filter((i) => zxid[i]! >= 0);
 
     // A read with the zxid of a write has seen that write.
-    const observes = (i: number): number => Number(!isWrite(op[i]!) || outcome[i] !== Outcome.ok);
+    const observes = (i: number) => Number(!isWrite(op[i]!) || outcome[i] === Outcome.fail);
     ranked.sort((a, b) => zxid[a]! - zxid[b]! || observes(a) - observes(b) || a - b);
     this.#ranks = new Int32Array(count).fill(-1);
     for (const [rank, i] of ranked.entries()) this.#ranks[i] = rank;
@@ -48,7 +55,7 @@ export class ZxidHints {
    */
   orderOf(problem: Problem): number[] | undefined {
     const entries = problem.entries.map((entry) =>
-      Object.assign(copyOf(entry), this.#intervalOf(entry)),
+      Object.assign(copyOf(entry), this.#placeOf(entry)),
     );
     const search = new Search(entries, new ZnodeModel(this.#operations, problem));
 
@@ -56,10 +63,15 @@ export class ZxidHints {
     return result === "valid" ? search.order() : undefined;
   }
 
-  /** The interval of an entry, in ranks instead of times. */
-  #intervalOf({ op, call, end }: Entry): Pick<Entry, "call" | "end"> {
+  /** Where an entry may be ordered, in ranks instead of times. */
+  #placeOf({ op, call, end, optional }: Entry): Partial<Entry> {
     const rank = this.#ranks[op] ?? -1;
-    if (rank >= 0) return { call: rank, end: rank };
+    if (rank >= 0) return { call: rank, end: rank, optional: false };
+
+    // A lost write that is in no log has not taken effect. A wrong guess that it has might show
+    // only thousands of operations later.
+    const isLostWrite = optional && op >= 0;
+    if (isLostWrite && this.#knowsLostWrites) return { call: Number.POSITIVE_INFINITY };
 
     return {
       call: this.#highestAmong(bisectLeft(this.#times, call)) + 0.5,
