@@ -24,7 +24,7 @@ const command = commandLine(
   "npm run check -- model-based",
   `Generates paths through the statecharts, makes the real objects follow them, and compares each
   step with the chart. Prints the coverage of each chart, and why a transition is not taken. All
-  charts take about two minutes. See docs/model-based-tests.md.
+  charts take about five minutes. See docs/model-based-tests.md.
 
   Exit code: 0 all is well; 1 an object differs from its chart, a setting has too few pairs, or the
   transitions that were not taken are not exactly those in model-tests/model-based/untaken.ts.`,

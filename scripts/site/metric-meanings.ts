@@ -169,7 +169,7 @@ export const MEANINGS: Meanings = {
     dbinittime: "The time to load the snapshot and replay the log, in ms.",
     startup_txns_loaded: "The number of transactions that were replayed from the log.",
     zoetrope_disk_full: "1 if the disk is full, so that writes wait.",
-    zoetrope_disk_stalled: "1 if the disk is full, or if a write has waited for 2 s.",
+    zoetrope_disk_stalled: "1 if the disk is full, or if a write has stalled for about a tick.",
     zoetrope_damaged:
       "1 while this server's files are damaged, and it waits for the data of a leader.",
     zoetrope_repairs:

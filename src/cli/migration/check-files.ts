@@ -204,7 +204,7 @@ function checkHostName(
     isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
   found.differs.push(
     `Other servers will refuse this one's certificate, unless ${unless}: ${mismatch.message}. ` +
-      "Apache ZooKeeper 3.9 checks this only with fips-mode=false; " +
+      "Some versions of Apache ZooKeeper check this only with fips-mode=false; " +
       "ssl.quorum.hostnameVerification=false turns it off here.",
   );
 }

@@ -54,7 +54,7 @@ test("nothing is replaced while a server is missing, behind, unknown or too old"
 
   expect(problems([...three.slice(0, 2), member(3, "follower", { version: "3.5.9" })])).toEqual([
     "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. " +
-      "Zoetrope is tested beside 3.8 and 3.9: upgrade ZooKeeper first.",
+      "Zoetrope is tested only beside 3.8 and 3.9: change to one of these versions first.",
   ]);
 
   expect(problems([...three, member(1, "leader", { address: "10.0.0.1:2181" })])).toEqual([

@@ -6,7 +6,7 @@ import type { Logger } from "../../common/io/environment.ts";
 
 const CHECK_INTERVAL_MS = 500;
 
-/** Shorter pauses end no session: ZooKeeper's least timeout is 4 s by default. */
+/** Shorter pauses end no session: ZooKeeper's least timeout is usually 4 s. */
 const MIN_PAUSE_MS = 1000;
 
 /** @returns a function that ends the checks */

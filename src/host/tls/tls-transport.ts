@@ -33,7 +33,7 @@ const HANDSHAKE_TIMEOUT_MS = 10_000;
 /** Time in ms after which a persistent error is reported again. */
 const REMIND_MS = 60_000;
 
-/** Ends the message, because Apache ZooKeeper 3.9 checks this only with `fips-mode=false`. */
+/** Ends the message, because Apache ZooKeeper 3.9.4 checks this only with `fips-mode=false`. */
 const HOST_REMEDY =
   "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
 
