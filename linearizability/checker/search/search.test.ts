@@ -263,3 +263,19 @@ test("a log is no excuse for a lost write that took effect before it was sent", 
   const { result } = checkBySearch(history, { triesZxids: true, merges: false, loggedZxids });
   expect(result).toBe("invalid");
 });
+
+test("a lost multi that fails at its last operation changes nothing", () => {
+  const historyWriter = new HistoryWriter();
+  const writer = historyWriter.actor(1);
+  const reader = historyWriter.actor(2);
+  historyWriter.answer(historyWriter.ask(writer, create("/a", "", "persistent")));
+
+  // The second write takes effect, so the server must have executed the multi before it.
+  const ops = [setData("/a", "x"), { op: "check", args: { path: "/a", version: 7 } }] as const;
+  historyWriter.order(historyWriter.ask(writer, { op: "multi", args: { ops } }));
+  historyWriter.order(historyWriter.ask(writer, setData("/a", "y")));
+  historyWriter.lose(writer);
+  historyWriter.answer(historyWriter.ask(reader, { op: "getData", args: { path: "/a" } }));
+
+  expect(checkBySearch(historyOf(historyWriter.end())).result).toBe("valid");
+});

@@ -79,9 +79,6 @@ export class ZnodeModel implements Model {
 
   readonly #applied: number[] = [];
 
-  /** Whether the current operation changes the state; false if it was refused. */
-  #changes = true;
-
   /** `assumedPaths`: znodes that are assumed to exist, such as parents in other partitions. */
   constructor(
     operations: Operations,
@@ -163,7 +160,6 @@ export class ZnodeModel implements Model {
     // A session that has ended cannot write.
     if (isWrite(op[i]!) && this.#nodes.has(endMark(session[i]!))) return false;
 
-    this.#changes = true;
     switch (op[i]!) {
       case Op.getData:
       case Op.exists:
@@ -280,9 +276,8 @@ export class ZnodeModel implements Model {
     const isOutOfPlace =
       !this.#seen.isNoLongerNeeded(path, node.version) ||
       this.#seen.hasOtherValue(path, node.version + 1, data);
-    if (this.#changes && isOutOfPlace) return OUT_OF_PLACE;
     this.#put(path, { ...node, data, version: node.version + 1 });
-    return "";
+    return isOutOfPlace ? OUT_OF_PLACE : "";
   }
 
   #multi(
@@ -296,16 +291,21 @@ export class ZnodeModel implements Model {
     const hasResults = isAnswered && expectedErr === "" && results.length > 0;
     if (hasResults && results.length !== ops.length) return false;
 
-    // A refused operation changes nothing.
-    this.#changes = expectedErr === "";
-
+    let isOutOfPlace = false;
     for (const [at, sub] of ops.entries()) {
       const { err, path } = this.#sub(sub, session);
+
+      // That matters only if no later operation fails, because a refused multi changes nothing.
+      if (err === OUT_OF_PLACE) {
+        isOutOfPlace = true;
+        continue;
+      }
+
       const result = results[at];
       this.lastErr = err;
       if (err !== "") {
         this.#undoTo(mark);
-        if (!isAnswered) return err !== OUT_OF_PLACE;
+        if (!isAnswered) return true;
         return err === expectedErr && (result === undefined || result === err);
       }
 
@@ -317,7 +317,8 @@ export class ZnodeModel implements Model {
       if (version !== undefined && version !== this.#nodes.get(path)?.version) return false;
     }
 
-    return expectedErr === "";
+    this.lastErr = isOutOfPlace && expectedErr === "" ? OUT_OF_PLACE : "";
+    return expectedErr === "" && !isOutOfPlace;
   }
 
   #sub(sub: SubOperation, session: number): { err: string; path: string } {

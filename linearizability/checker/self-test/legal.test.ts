@@ -43,6 +43,17 @@ test("a hundred valid histories with broken connections and expired sessions cau
   }
 });
 
+test("with logs, the search needs no budget beyond that of its hints", () => {
+  for (let seed = 1; seed <= 100; seed++) {
+    const options = optionsOf(seed);
+    const mix = { ...options.mix, weights: { ...options.mix.weights, multiCheckingLast: 3 } };
+    const { history, logs } = generateRun({ ...options, mix, breaks: 0.1 }, 150);
+
+    const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS, budgets: [] });
+    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+  }
+});
+
 test("a hundred valid histories cause no violation if other clients may have written too", () => {
   for (let seed = 1; seed <= 100; seed++) {
     const { history } = generateRun(optionsOf(seed), 150);

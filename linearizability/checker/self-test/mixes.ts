@@ -75,6 +75,9 @@ const KINDS = {
   multi: ({ path, n, data, version }) => [
     { op: "multi", args: { ops: [{ op: "check", args: { path, version } }, set(`/r${n}`, data)] } },
   ],
+  multiCheckingLast: ({ path, n, data, version }) => [
+    { op: "multi", args: { ops: [set(`/r${n}`, data), { op: "check", args: { path, version } }] } },
+  ],
   sync: () => [sync("/")],
   syncGet: ({ path }) => [sync(path), read("getData", path)],
   watchGet: ({ path }) => [read("getData", path, true)],
