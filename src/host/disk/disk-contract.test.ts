@@ -3,7 +3,7 @@
  * each answer is the subject of durability.test.ts.
  */
 import { hash } from "node:crypto";
-import { linkSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { diskScript, openRealDisk } from "../../../harness/hosts/disk-scripts.ts";
@@ -34,15 +34,15 @@ test.for([1, 2, 3, 4])("both disks give the same answers and files: seed %i", as
   const expected: DiskInput[] = [];
   simulated.attach((input) => expected.push(input));
 
-  // Consecutive effects on one file are started together, because the disk must keep their order.
+  // The effects are started together, because the disk must keep their order for each name. Only a
+  // listing has no order.
   const answers: Promise<DiskInput>[] = [];
-  let busyFile: string | null = null;
   for (const effect of diskScript(seed, 150)) {
-    const file = "file" in effect ? `${effect.area}/${effect.file}` : null;
-    if (file === null || file !== busyFile) await Promise.all(answers);
-    busyFile = file;
-
+    const isListing = effect.type === "disk.list";
+    if (isListing) await Promise.all(answers);
     answers.push(perform(effect));
+    if (isListing) await Promise.all(answers);
+
     simulated.perform(effect);
     simulated.step();
   }
@@ -89,6 +89,28 @@ test("a backup of hard links keeps its commit mark", async () => {
 
   expect(readFileSync(join(dirs.log, COMMIT_MARK_FILE), "utf8")).toBe("2");
   expect(readFileSync(join(dirs.log, "backup"), "utf8")).toBe("1");
+});
+
+// The scrubber looks at a snapshot while a new one with the same zxid gets its name. If the old
+// file stayed open, the next recovery would read it with the size of the new one, and see damage.
+test("a read beside a rename does not keep the replaced file open", async () => {
+  const { dirs, perform } = newDisk();
+  const area = "log";
+
+  // It is a race, so it is tried often.
+  for (let id = 2; id < 40; id++) {
+    const file = `file.${id}`;
+    await perform(write("next", 0, "new file"));
+    writeFileSync(join(dirs.log, file), "old file");
+
+    const read = { type: "disk.read", id, area, file, offset: 0, length: 3 } as const;
+    const rename = { type: "disk.rename", id: 1, area, from: "next", to: file } as const;
+    const renamed = perform(rename);
+    await new Promise(setImmediate);
+    await Promise.all([renamed, perform(read)]);
+
+    expect(await perform(read)).toMatchObject({ bytes: Buffer.from("new") });
+  }
 });
 
 test("a missing file is not created by a write behind its beginning", async () => {

@@ -70,6 +70,13 @@ interface OpenFile {
     | undefined;
 }
 
+/** An effect that has not been answered yet. */
+interface Operation {
+  readonly effect: DiskEffect;
+  /** The path that it works on. A rename also has its new path. */
+  readonly paths: readonly [string, ...string[]];
+}
+
 /** What an effect returns if it succeeds. */
 type Answer = Omit<Extract<DiskInput, { type: "DISK_DONE" }>, "type" | "id">;
 
@@ -82,8 +89,8 @@ export class NodeDisk {
   readonly #modes: Modes;
   readonly #deliver: (input: DiskInput) => void;
 
-  /** The pending effects of each path. The first of each queue is being performed. */
-  readonly #queues = new Map<string, DiskEffect[]>();
+  /** The pending operations of each path. One runs when it is the first in all its queues. */
+  readonly #queues = new Map<string, Operation[]>();
 
   /** The open files by path, the least recently used first. */
   readonly #files = new Map<string, OpenFile>();
@@ -112,16 +119,14 @@ export class NodeDisk {
 
   /** Starts the effect, or queues it behind earlier effects on the same file. */
   perform(effect: DiskEffect): void {
-    const path = this.#pathOf(effect);
-    const queue = this.#queues.get(path);
-    if (queue !== undefined) {
-      queue.push(effect);
-      return;
+    const operation = { effect, paths: this.#pathsOf(effect) };
+    for (const path of operation.paths) {
+      const queue = this.#queues.get(path) ?? [];
+      queue.push(operation);
+      this.#queues.set(path, queue);
     }
 
-    const newQueue = [effect];
-    this.#queues.set(path, newQueue);
-    this.#start(path, newQueue, effect);
+    if (this.#isFirst(operation)) this.#start(operation);
   }
 
   /**
@@ -139,9 +144,14 @@ export class NodeDisk {
 
   // ---- the queues
 
-  #start(path: string, queue: DiskEffect[], effect: DiskEffect): void {
-    const isAppending = effect.type === "disk.write" && this.#tryAppend(path, queue, effect);
-    if (!isAppending) void this.#run(path, queue, effect);
+  #isFirst(operation: Operation): boolean {
+    return operation.paths.every((path) => this.#queues.get(path)?.[0] === operation);
+  }
+
+  #start(operation: Operation): void {
+    const { effect } = operation;
+    const isAppending = effect.type === "disk.write" && this.#tryAppend(operation, effect);
+    if (!isAppending) void this.#run(operation);
   }
 
   /**
@@ -149,9 +159,9 @@ export class NodeDisk {
    * promises.
    * @returns false if the write must take the normal path
    */
-  #tryAppend(path: string, queue: DiskEffect[], effect: EffectOf<"disk.write">): boolean {
+  #tryAppend(operation: Operation, effect: EffectOf<"disk.write">): boolean {
     // An appender syncs only what it writes itself, so all earlier writes must be durable.
-    const file = this.#files.get(path);
+    const file = this.#files.get(operation.paths[0]);
     if (file === undefined || file.appender === null || !file.synced) return false;
 
     const { id, offset, sync, size, requires } = effect;
@@ -163,41 +173,54 @@ export class NodeDisk {
 
     file.end = Math.max(file.end, offset + bytes.length);
     file.appender.append(bytes, offset, (error) => {
-      this.#finish(path, queue, error === null ? { type: "DISK_DONE", id } : failed(id, error));
+      this.#finish(operation, error === null ? { type: "DISK_DONE", id } : failed(id, error));
     });
     return true;
   }
 
-  async #run(path: string, queue: DiskEffect[], effect: DiskEffect): Promise<void> {
-    const input = await this.#resultOf(path, effect);
+  async #run(operation: Operation): Promise<void> {
+    const input = await this.#resultOf(operation.paths[0], operation.effect);
     await this.#closeIdleFiles();
     this.#scheduleSweep();
-    this.#finish(path, queue, input);
+    this.#finish(operation, input);
   }
 
-  /** Delivers the result of the queue's first effect, and starts the next one. */
-  #finish(path: string, queue: DiskEffect[], input: DiskInput): void {
-    queue.shift();
-    const next = queue[0];
+  /** Delivers the result of an operation, and starts those that have waited only for it. */
+  #finish({ paths }: Operation, input: DiskInput): void {
+    // The queues change before the result is delivered, since the receiver may immediately add the
+    // next effect.
+    const ready: Operation[] = [];
+    for (const path of paths) {
+      const queue = this.#queues.get(path)!;
+      queue.shift();
 
-    // An empty queue is removed before the result is delivered, since the receiver may immediately
-    // add the next effect.
-    if (next === undefined) this.#queues.delete(path);
+      const [next] = queue;
+      if (next === undefined) {
+        this.#queues.delete(path);
+      } else if (this.#isFirst(next)) {
+        ready.push(next);
+      }
+    }
+
     this.#deliver(input);
+    for (const next of ready) this.#start(next);
 
-    if (next !== undefined) {
-      this.#start(path, queue, next);
-    } else if (this.#whenIdle.length > 0 && this.#queues.size === 0) {
+    if (this.#whenIdle.length > 0 && this.#queues.size === 0) {
       for (const idle of this.#whenIdle.splice(0)) idle();
     }
   }
 
-  #pathOf(effect: DiskEffect): string {
+  #pathsOf(effect: DiskEffect): Operation["paths"] {
     const dir = this.#dirs[effect.area];
-    if (effect.type === "disk.list") return dir;
+    if (effect.type === "disk.list") return [dir];
 
     // Both parts are normalised already, and `join` would take several µs of each flush.
-    return dir + sep + (effect.type === "disk.rename" ? effect.from : effect.file);
+    if (effect.type !== "disk.rename") return [dir + sep + effect.file];
+
+    // A rename also waits in the queue of its new name. A read that ran beside it could open the
+    // file that is being replaced, and later reads would then get that file's bytes.
+    const { from, to } = effect;
+    return from === to ? [dir + sep + from] : [dir + sep + from, dir + sep + to];
   }
 
   // ---- the operations
