@@ -28,6 +28,12 @@ const YOUNG_GENERATION_MIB = 3;
 /** Apache ZooKeeper keeps everything in its heap. The rest is for the JVM itself. */
 const JAVA_HEAP_PERCENT = 70;
 
+/**
+ * A sixth of Node's usual stack. A recursion whose depth grows with the crowd then ends the server
+ * at a hundred clients or so, and not only in a rare run with thousands.
+ */
+const STACK_KIB = 160;
+
 const MEMORY_SAMPLE_MS = 50;
 
 type HttpPorts = Pick<Target, "adminPort" | "metricsPort">;
@@ -96,6 +102,7 @@ function containerLauncher({ kind, classPath }: System, { memoryLimit, settings 
   return zoetropeLauncher({
     nodeArgs: [
       `--max-heap-size=${bytes / MIB / 2 + YOUNG_GENERATION_MIB}`,
+      `--stack-size=${STACK_KIB}`,
       `--import=data:text/javascript,process.constrainedMemory=()=>${bytes}`,
     ],
   });

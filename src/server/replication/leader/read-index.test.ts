@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import { type PingedLink, ReadIndex } from "./read-index.ts";
 
@@ -94,4 +94,45 @@ test("a learner that joins during the round counts from its next ping on", () =>
   it.pinged(third as PingedLink);
   answer(0);
   expect(completed).toEqual(["a"]);
+});
+
+// A fleet resumes its sessions, and each client has a sync waiting behind its move. The stack must
+// not grow with the size of the fleet.
+const WAYS_TO_WAIT = {
+  sync: (it: ReadIndex, complete: () => void) => it.awaitSync(at(0), at(0), complete),
+  confirmation: (it: ReadIndex, complete: () => void) => it.confirm(at(0), complete),
+};
+const FLEET = 10_000;
+
+describe.each(Object.entries(WAYS_TO_WAIT))("a %s that leads to another", (_, wait) => {
+  test.for(Object.entries(WAYS_TO_WAIT))("a fleet of them, each followed by a %s", ([, next]) => {
+    const { it, answer } = readIndex(3);
+    const clients = Array.from({ length: FLEET }, (_, client) => client);
+    const completed: number[] = [];
+    for (const client of clients) wait(it, () => next(it, () => completed.push(client)));
+
+    for (let round = 0; round < 4; round++) answer(0);
+    expect(completed).toEqual(clients);
+  });
+
+  test("a long chain of them, at a single voter", () => {
+    const { it } = readIndex(1);
+    let left = FLEET;
+    const waitAgain = (): void => {
+      left--;
+      if (left > 0) wait(it, waitAgain);
+    };
+
+    waitAgain();
+    expect(left).toBe(0);
+  });
+});
+
+test("a commit during the completion of a sync counts for the next sync", () => {
+  const { it, sync, completed } = readIndex(1);
+  it.awaitSync(at(1), at(0), () => it.advance(at(2)));
+  sync("later", 2);
+
+  it.advance(at(1));
+  expect(completed).toEqual(["later"]);
 });

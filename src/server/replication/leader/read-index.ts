@@ -53,6 +53,9 @@ export class ReadIndex {
   /** For the current round: the number of the ping that each link must have answered. */
   #awaitedPings = new Map<PingedLink, number>();
 
+  /** While `advance` calls the functions `complete`: the last committed zxid. Otherwise null. */
+  #completingUpTo: Zxid | null = null;
+
   /**
    * @param rule is asked for the quorum rule each time, because a reconfig changes it
    * @param links returns the links of the synchronized followers
@@ -139,28 +142,20 @@ export class ReadIndex {
       this.#roundsConfirmed = this.#roundsStarted;
     }
 
-    this.#completeConfirmations();
-    this.#completeSyncs(committed);
-  }
+    // A completion may lead to the client's next sync, and so to this method. The outer call then
+    // does the work, or the stack would grow with each client that waits.
+    const isNested = this.#completingUpTo !== null;
+    this.#completingUpTo = committed;
+    if (isNested) return;
 
-  #completeConfirmations(): void {
-    for (;;) {
-      const confirmation = this.#confirmations[0];
-      if (confirmation === undefined || confirmation.round > this.#roundsConfirmed) return;
-
-      // It is removed first, because `complete` may ask for the next confirmation.
-      this.#confirmations.shift();
-      confirmation.complete();
-    }
-  }
-
-  #completeSyncs(committed: Zxid): void {
-    for (;;) {
-      const sync = this.#syncs[this.#oldest];
-      if (sync === undefined || sync.round > this.#roundsConfirmed || sync.after > committed) break;
-
-      this.#oldest++;
-      sync.complete();
+    try {
+      for (;;) {
+        const ready = this.#takeConfirmation() ?? this.#takeSync(this.#completingUpTo);
+        if (ready === undefined) break;
+        ready.complete();
+      }
+    } finally {
+      this.#completingUpTo = null;
     }
 
     // Completed syncs are removed once they fill half of the array.
@@ -168,6 +163,23 @@ export class ReadIndex {
       this.#syncs = this.#syncs.slice(this.#oldest);
       this.#oldest = 0;
     }
+  }
+
+  /** Removes and returns the oldest confirmation, unless it has to wait. */
+  #takeConfirmation(): Confirmation | undefined {
+    const confirmation = this.#confirmations[0];
+    if (confirmation === undefined || confirmation.round > this.#roundsConfirmed) return;
+
+    return this.#confirmations.shift();
+  }
+
+  /** Removes and returns the oldest sync, unless it has to wait. */
+  #takeSync(committed: Zxid): PendingSync | undefined {
+    const sync = this.#syncs[this.#oldest];
+    if (sync === undefined || sync.round > this.#roundsConfirmed || sync.after > committed) return;
+
+    this.#oldest++;
+    return sync;
   }
 
   #startRound(): void {
