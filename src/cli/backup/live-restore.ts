@@ -132,7 +132,8 @@ export async function compareWithLive(
 
       const newNames = live.children.filter((name) => !earlierNames.has(name));
       for (const name of newNames) {
-        deleted.push(...(await deletablePathsBelow(zk, childOf(path, name))));
+        // A subtree can have more nodes than one call of `push` can have arguments.
+        for (const below of await deletablePathsBelow(zk, childOf(path, name))) deleted.push(below);
       }
     }
   }

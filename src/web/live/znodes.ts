@@ -138,7 +138,8 @@ export class Znodes {
       );
       queue = queue.concat(children);
 
-      hits.push(...children.filter((path) => path.toLowerCase().includes(text.toLowerCase())));
+      const matches = children.filter((path) => path.toLowerCase().includes(text.toLowerCase()));
+      hits.push(...matches.slice(0, MAX_HITS));
       this.hits = hits.slice(0, MAX_HITS);
       this.#onChange();
     }
