@@ -5,8 +5,10 @@
 import { hash } from "node:crypto";
 import { linkSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { diskScript, openRealDisk } from "../../../harness/hosts/disk-scripts.ts";
+import { sleep } from "../../../harness/processes/until.ts";
 import { temporaryDirectory } from "../../../harness/temporary-directory.ts";
 import type { DiskInput } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
@@ -35,7 +37,7 @@ test.for([1, 2, 3, 4])("both disks give the same answers and files: seed %i", as
   simulated.attach((input) => expected.push(input));
 
   // The effects are started together, because the disk must keep their order for each name. Only a
-  // listing has no order.
+  // listing may overtake other effects.
   const answers: Promise<DiskInput>[] = [];
   for (const effect of diskScript(seed, 150)) {
     const isListing = effect.type === "disk.list";
@@ -111,6 +113,35 @@ test("a read beside a rename does not keep the replaced file open", async () => 
 
     expect(await perform(read)).toMatchObject({ bytes: Buffer.from("new") });
   }
+});
+
+// The scrubber reads a snapshot for minutes, and meanwhile looks at the same file to see that it is
+// still there. It would take a failed read for a purge, and skip the rest of the file.
+test("a gzip file can be read to its end, while plain reads open and close it", async () => {
+  const { dirs, perform } = newDisk();
+  await perform(write("other", 0, ""));
+  writeFileSync(join(dirs.log, "file"), gzipSync("abcde"));
+
+  const read = { type: "disk.read", id: 2, area: "log", file: "file", offset: 0 } as const;
+  const expectLetter = async (offset: number, letter: string) =>
+    expect(await perform({ ...read, offset, length: 1, gunzip: true })).toMatchObject({
+      bytes: Buffer.from(letter),
+    });
+  await expectLetter(0, "a");
+
+  // The disk closes a file that was read to its end,
+  await perform({ ...read, length: 1000 });
+  await expectLetter(1, "b");
+
+  // or when many others are open,
+  await perform({ ...read, length: 1 });
+  for (let other = 0; other < 20; other++) await perform(write(`other.${other}`, 0, "x"));
+  await expectLetter(2, "c");
+
+  // or after a second.
+  await perform({ ...read, length: 1 });
+  await sleep(1200);
+  await expectLetter(3, "d");
 });
 
 test("a missing file is not created by a write behind its beginning", async () => {

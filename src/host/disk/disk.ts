@@ -73,7 +73,7 @@ interface OpenFile {
 /** An effect that has not been answered yet. */
 interface Operation {
   readonly effect: DiskEffect;
-  /** The path that it works on. A rename also has its new path. */
+  /** The path that it works on. For a rename: the old path, and then the new one. */
   readonly paths: readonly [string, ...string[]];
 }
 
@@ -89,7 +89,7 @@ export class NodeDisk {
   readonly #modes: Modes;
   readonly #deliver: (input: DiskInput) => void;
 
-  /** The pending operations of each path. One runs when it is the first in all its queues. */
+  /** What is pending for each path. An operation runs when it is the first in all its queues. */
   readonly #queues = new Map<string, Operation[]>();
 
   /** The open files by path, the least recently used first. */
@@ -117,7 +117,7 @@ export class NodeDisk {
     this.#deliver = deliver;
   }
 
-  /** Starts the effect, or queues it behind earlier effects on the same file. */
+  /** Starts the effect, or queues it behind earlier effects that name the same file. */
   perform(effect: DiskEffect): void {
     const operation = { effect, paths: this.#pathsOf(effect) };
     for (const path of operation.paths) {
@@ -280,7 +280,7 @@ export class NodeDisk {
     }
 
     // The reader has read everything, and the name may soon refer to another file.
-    if (isAtEnd && this.#files.get(path)?.writable === false) await this.#closeFile(path);
+    if (isAtEnd && this.#files.get(path)?.writable === false) await this.#closeHandle(path);
 
     return { bytes };
   }
@@ -459,7 +459,11 @@ export class NodeDisk {
   async #closeFile(path: string): Promise<void> {
     this.#gunzipReaders.get(path)?.close();
     this.#gunzipReaders.delete(path);
+    await this.#closeHandle(path);
+  }
 
+  /** Closes what the next effect can open again. A reader in the middle of a gzip file stays. */
+  async #closeHandle(path: string): Promise<void> {
     const file = this.#files.get(path);
     if (file === undefined) return;
 
@@ -473,7 +477,7 @@ export class NodeDisk {
 
     for (const path of [...this.#files.keys()]) {
       if (this.#files.size <= MAX_IDLE_FILES) return;
-      if (this.#mayClose(path)) await this.#closeFile(path);
+      if (this.#mayClose(path)) await this.#closeHandle(path);
     }
   }
 
@@ -495,7 +499,7 @@ export class NodeDisk {
   /** Closes the files that need not stay open. The next effect opens its file again by name. */
   async #sweep(): Promise<void> {
     for (const path of [...this.#files.keys()]) {
-      if (this.#mayClose(path)) await this.#closeFile(path);
+      if (this.#mayClose(path)) await this.#closeHandle(path);
     }
 
     // A gzip file cannot be opened again in its middle, so it is closed only if it is gone.
