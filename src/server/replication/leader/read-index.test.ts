@@ -96,14 +96,14 @@ test("a learner that joins during the round counts from its next ping on", () =>
   expect(completed).toEqual(["a"]);
 });
 
-// A fleet resumes its sessions, and each client has a sync waiting behind its move. The stack must
-// not grow with the size of the fleet.
 const WAYS_TO_WAIT = {
   sync: (it: ReadIndex, complete: () => void) => it.awaitSync(at(0), at(0), complete),
   confirmation: (it: ReadIndex, complete: () => void) => it.confirm(at(0), complete),
 };
 const FLEET = 10_000;
 
+// A fleet resumes its sessions, and each client has already sent a sync, which begins as soon as
+// its session is confirmed. The stack must not grow with the size of the fleet.
 describe.each(Object.entries(WAYS_TO_WAIT))("a %s that leads to another", (_, wait) => {
   test.for(Object.entries(WAYS_TO_WAIT))("a fleet of them, each followed by a %s", ([, next]) => {
     const { it, answer } = readIndex(3);

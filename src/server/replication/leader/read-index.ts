@@ -53,7 +53,7 @@ export class ReadIndex {
   /** For the current round: the number of the ping that each link must have answered. */
   #awaitedPings = new Map<PingedLink, number>();
 
-  /** While `advance` calls the functions `complete`: the last committed zxid. Otherwise null. */
+  /** Null unless `advance` is completing what has waited. It is then the last committed zxid. */
   #completingUpTo: Zxid | null = null;
 
   /**
@@ -142,8 +142,8 @@ export class ReadIndex {
       this.#roundsConfirmed = this.#roundsStarted;
     }
 
-    // A completion may lead to the client's next sync, and so to this method. The outer call then
-    // does the work, or the stack would grow with each client that waits.
+    // A completion may lead to the client's next sync, and so to this method. Such a nested call
+    // leaves the completions to the outer loop, or the stack would grow with each waiting client.
     const isNested = this.#completingUpTo !== null;
     this.#completingUpTo = committed;
     if (isNested) return;
