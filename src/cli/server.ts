@@ -1,5 +1,4 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
-import { setFlagsFromString } from "node:v8";
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../host/config/load-config.ts";
 import { createProcessLogger, formatLogMessage } from "../host/logging/logger.ts";
@@ -12,12 +11,6 @@ const IGNORED =
 
 /** How long the process of a server that has ended waits until its log is read. */
 const LAST_LINES_LIMIT_MS = 500;
-
-/**
- * A request passes through many small functions. By default, V8 stops inlining them after 920
- * bytes of bytecode, which costs about 5 % of the throughput (docs/evidence/benchmarks.md).
- */
-const INLINING_BUDGET = "--max-inlined-bytecode-size-cumulative=3000";
 
 const command = commandLine(
   "zoetrope server",
@@ -65,9 +58,6 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
 
     const server = await runServer(loadConfig(file, properties), logger);
     announce(server);
-
-    // Node's own modules load more slowly once a flag has changed, so this comes after the start.
-    setFlagsFromString(INLINING_BUDGET);
 
     // With an IPC channel, the parent process is `zoetrope start`. If the parent ends, even by kill
     // -9, this server must end too.
