@@ -9,6 +9,9 @@ export const BYSTANDER_TIMEOUT_MS = 10_000;
 /** The longest wait of a bystander for an answer. A real client then gives up its connection. */
 export const MAX_WAIT_MS = Math.round((BYSTANDER_TIMEOUT_MS * 2) / 3);
 
+/** The longest wait for a new session. A Java client with one address then tries again. */
+export const MAX_CONNECT_MS = BYSTANDER_TIMEOUT_MS;
+
 /** The servers that the load is sent to. */
 export interface Target {
   /**
@@ -89,7 +92,17 @@ export interface KnownFault {
 
   /** Any other harm still fails the check. */
   readonly causes: readonly HarmKind[];
+
+  /** If set, the fault explains that harm only if a server has logged these words. */
+  readonly warning?: string;
 }
+
+/** A price of leases, which docs/deviations.md names. Any ensemble that lacks CPU time pays it. */
+export const LATE_LEASES: KnownFault = {
+  what: "If busy servers take seconds to confirm leases, they send clients away.",
+  causes: ["bystanders lost connections", "crowd lost connections"],
+  warning: "clients are disconnected, because",
+};
 
 /** What makes the servers' machine weaker than the one on which the check runs. */
 export interface Machine {

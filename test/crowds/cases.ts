@@ -1,6 +1,6 @@
 /** Finds the cases of the check `crowds` by their names. */
 
-import type { Case } from "./case.ts";
+import { type Case, LATE_LEASES } from "./case.ts";
 import { COSTS, caseOfCost } from "./costs/index.ts";
 import { drawCrowd } from "./crowd.ts";
 import { caseOfCrowd } from "./crowd-load.ts";
@@ -12,7 +12,11 @@ export const NAMED_CASES: readonly Case[] = [
 ];
 
 export function caseOfSeed(seed: number): Case {
-  return caseOfCrowd(`seed-${seed}`, drawCrowd(seed));
+  const drawn = caseOfCrowd(`seed-${seed}`, drawCrowd(seed));
+
+  // Nobody has fitted the size of a drawn crowd to the machine. A standalone server has no leases
+  // to confirm.
+  return drawn.servers > 1 ? { ...drawn, knownFault: LATE_LEASES } : drawn;
 }
 
 /** A drawn crowd has a name too, such as `seed-7`. */

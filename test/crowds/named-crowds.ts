@@ -1,5 +1,6 @@
 /** Fixed crowds, which have harmed a server before or are typical of large installations. */
 
+import { LATE_LEASES } from "./case.ts";
 import { type Crowd, MAX_VALUE_BYTES } from "./crowd.ts";
 
 const WATCH_STORM: Crowd = {
@@ -106,7 +107,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     ephemerals: 1,
     operation: { kind: "getChildren", count: 1, outstanding: 1, size: 1000, watch: true },
   },
-  "follower-fails-beside-events": FAILOVER_BESIDE_EVENTS,
+  "follower-fails-beside-events": { ...FAILOVER_BESIDE_EVENTS, knownFault: LATE_LEASES },
   "follower-fails-throttled": {
     ...FAILOVER_BESIDE_EVENTS,
     cpuShare: 0.25,

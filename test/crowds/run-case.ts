@@ -27,9 +27,6 @@ export interface Outcome {
 
   /** The real time from the end of the preparation until the load was done. */
   readonly seconds: number;
-
-  /** The output of the servers. */
-  readonly logs: string;
 }
 
 export async function runCase(testCase: Case, system: System): Promise<Outcome> {
@@ -125,8 +122,9 @@ async function observe(
     elections: bystanders.elections,
     endedServers,
     memory: memory.read(),
+    logs: ensemble.logs,
   };
-  return { observation, seconds, logs: ensemble.logs };
+  return { observation, seconds };
 }
 
 function startLoad({ name }: Case, target: Omit<Target, "prepared">) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { type Case, noLosses } from "./case.ts";
+import { type Case, LATE_LEASES, noLosses } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
 import { isNoWorse, judge, type Observation } from "./verdict.ts";
 import { noWaits } from "./waits.ts";
@@ -19,6 +19,7 @@ const HARMLESS: Observation = {
   elections: 0,
   endedServers: [],
   memory: peaks(100),
+  logs: "",
 };
 
 const verdictOf = (changes: Partial<Observation>, rules: Partial<Case> = {}) =>
@@ -69,6 +70,16 @@ test("a known fault explains only the harm that it names, and need not show", ()
   expect(verdictOf({ load }, { knownFault }).result).toBe("KNOWN");
   expect(verdictOf({ load, elections: 1 }, { knownFault }).result).toBe("FAIL");
   expect(verdictOf({}, { knownFault }).result).toBe("ok");
+});
+
+test("late leases explain lost connections only if a server has warned of them", () => {
+  const rules = { knownFault: LATE_LEASES };
+  const load = { ...LOAD, disconnections: 5 };
+  const logs = "WARN  clients are disconnected, because no leader with a quorum confirms";
+
+  expect(verdictOf({ load, logs }, rules).result).toBe("KNOWN");
+  expect(verdictOf({ load }, rules).result).toBe("FAIL");
+  expect(verdictOf({ load: { ...load, lostSessions: 1 }, logs }, rules).result).toBe("FAIL");
 });
 
 test("the growth of all servers is added up", () => {

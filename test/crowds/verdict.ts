@@ -1,9 +1,9 @@
 /** The oracle of the check `crowds`: it says what harm a case has done. */
 
 import { errorName } from "../../src/common/protocol/error-codes.ts";
-import { type Case, type HarmKind, type LoadReport, type Losses, MAX_WAIT_MS } from "./case.ts";
+import type { Case, HarmKind, LoadReport, Losses } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
-import type { LongestWaits, WaitKind } from "./waits.ts";
+import { type LongestWaits, limitMsOf, type WaitKind } from "./waits.ts";
 
 export interface ServerMemory {
   /** Resident bytes before the load. */
@@ -33,6 +33,9 @@ export interface Observation {
   readonly endedServers: readonly number[];
 
   readonly memory: readonly ServerMemory[];
+
+  /** The output of the servers. */
+  readonly logs: string;
 }
 
 interface Harm {
@@ -70,7 +73,9 @@ export function judge(rules: Rules, observation: Observation): Verdict {
   const harm = found.map(({ sentence }) => sentence);
   if (found.length === 0) return { result: "ok", harm };
 
-  const unexpected = found.filter(({ kind }) => !rules.knownFault?.causes.includes(kind));
+  const { causes = [], warning = "" } = rules.knownFault ?? {};
+  const explained = observation.logs.includes(warning) ? causes : [];
+  const unexpected = found.filter(({ kind }) => !explained.includes(kind));
   if (unexpected.length === 0) return { result: "KNOWN", harm };
 
   const harmOfMachine = [
@@ -114,7 +119,7 @@ function findHarm({ memoryLimit, kills }: Rules, observation: Observation): Harm
 
   harm.push(...harmOfLosses("bystanders", observation.bystanders));
   for (const kind of overdue) {
-    add("long wait", `A bystander's ${kind} waited for more than ${MAX_WAIT_MS} ms.`);
+    add("long wait", `A bystander's ${kind} waited for more than ${limitMsOf(kind)} ms.`);
   }
 
   if (load === null) {

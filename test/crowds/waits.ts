@@ -3,7 +3,7 @@
  * also runs while a server hangs. The printed figures are the server's CPU time, which is finer.
  */
 
-import { MAX_WAIT_MS } from "./case.ts";
+import { MAX_CONNECT_MS, MAX_WAIT_MS } from "./case.ts";
 
 export type WaitKind = "read" | "write" | "ping" | "connect";
 
@@ -11,6 +11,9 @@ export type WaitKind = "read" | "write" | "ping" | "connect";
 export type LongestWaits = Record<WaitKind, number>;
 
 export const noWaits = (): LongestWaits => ({ read: 0, write: 0, ping: 0, connect: 0 });
+
+export const limitMsOf = (kind: WaitKind): number =>
+  kind === "connect" ? MAX_CONNECT_MS : MAX_WAIT_MS;
 
 /** A reading of all clocks. */
 interface Instant {
@@ -63,7 +66,7 @@ export class Waits {
     for (const { kind, since } of this.#open) {
       const waitedMs = Math.min(now.cpuMs - since.cpuMs, now.realMs - since.realMs);
       this.longest[kind] = Math.max(this.longest[kind], waitedMs);
-      if (now.caseMs - since.caseMs > MAX_WAIT_MS) this.overdue.add(kind);
+      if (now.caseMs - since.caseMs > limitMsOf(kind)) this.overdue.add(kind);
     }
   }
 
