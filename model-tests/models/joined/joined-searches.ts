@@ -39,8 +39,11 @@ const CRASH_AGAIN: JoinedBounds = { ...CRASH, rounds: 3, prompt: true };
 /** Two servers serve when their link breaks; the third one starts at any time. */
 const BREAK: JoinedBounds = { ...CRASH, serving: 2, late: [1], crashes: 0, breaks: 1 };
 
-/** Crashes during the first election or before the first leader serves. */
-const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2 };
+/**
+ * Crashes during the first election or before the first leader serves. With all orders of messages,
+ * this search had not ended after 117 million states.
+ */
+const START_CRASH: JoinedBounds = { ...START, txns: 1, crashes: 1, rounds: 2, prompt: true };
 
 /** Crashes and broken links together. */
 const BOTH: JoinedBounds = { ...CRASH, breaks: 1, prompt: true };
