@@ -113,11 +113,11 @@ class CrowdLoad {
   #isDone = false;
 
   constructor(crowd: Crowd, target: Target) {
-    const { moment, operation, ephemerals = 0 } = crowd;
+    const { moment, operation, ephemerals = 0, sessionTimeoutMs = SESSION_TIMEOUT_MS } = crowd;
     const hasShortSessions = crowd.hasShortSessions || operation.kind === "expire";
     this.#crowd = crowd;
     this.#target = target;
-    this.#timeoutMs = hasShortSessions ? SHORT_SESSION_TIMEOUT_MS : SESSION_TIMEOUT_MS;
+    this.#timeoutMs = hasShortSessions ? SHORT_SESSION_TIMEOUT_MS : sessionTimeoutMs;
     this.#tls = secureContextOf(target);
     this.#survivors = target.clientPorts.filter(
       (port) => !killsServer(moment) || port !== target.clientPort,

@@ -93,6 +93,9 @@ export interface Crowd extends Machine {
   /** Whether the sessions have a timeout of 10 s instead of 30 s. */
   readonly hasShortSessions?: boolean;
 
+  /** Another session timeout. The servers must grant it: see `maxSessionTimeout`. */
+  readonly sessionTimeoutMs?: number;
+
   readonly knownFault?: KnownFault;
 }
 

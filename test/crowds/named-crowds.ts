@@ -23,6 +23,11 @@ const LARGE_WRITES: Crowd = {
   clients: 1000,
   moment: "signal",
   operation: { kind: "setData", count: 1, outstanding: 1, size: MAX_VALUE_BYTES },
+
+  // This crowd tests the server's memory. A slow machine needs half a minute to send its gigabyte,
+  // and the last clients hear nothing until then, because their pings are behind their writes.
+  sessionTimeoutMs: 90_000,
+  settings: ["maxSessionTimeout=90000"],
 };
 
 const MILLION_WATCHES = {
