@@ -9,9 +9,6 @@ export const BYSTANDER_TIMEOUT_MS = 10_000;
 /** The longest wait of a bystander for an answer. A real client then gives up its connection. */
 export const MAX_WAIT_MS = Math.round((BYSTANDER_TIMEOUT_MS * 2) / 3);
 
-/** The longest wait for a new session. A Java client with one address then tries again. */
-export const MAX_CONNECT_MS = BYSTANDER_TIMEOUT_MS;
-
 /** The servers that the load is sent to. */
 export interface Target {
   /**

@@ -10,7 +10,7 @@ import { apacheClassPath } from "../../harness/processes/installed.ts";
 import { peerOption, type System, systemOf } from "../../harness/processes/system.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
-import { type Case, MAX_CONNECT_MS, MAX_WAIT_MS } from "./case.ts";
+import { BYSTANDER_TIMEOUT_MS, type Case, MAX_WAIT_MS } from "./case.ts";
 import { caseOfSeed, findCase, NAMED_CASES } from "./cases.ts";
 import { range } from "./costs/cost.ts";
 import { runCase } from "./run-case.ts";
@@ -27,7 +27,7 @@ const command = commandLine(
   A case fails on an election, a lost session, an unexpected disconnection or refusal, a missing
   answer or event, a server that ends, or memory above the limit, which is 512 MB for a crowd. It
   also fails if a bystander waits for two thirds of its session timeout (${MAX_WAIT_MS} ms), or
-  for ${MAX_CONNECT_MS} ms for a new session.
+  for ${BYSTANDER_TIMEOUT_MS} ms for a new session.
 
   Besides ok and FAIL, there are two results that do not fail the check. KNOWN: the case did only
   the harm of a known fault, which --list describes. UNJUDGED: in two attempts, the machine was so

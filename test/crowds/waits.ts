@@ -3,7 +3,7 @@
  * also runs while a server hangs. The printed figures are the server's CPU time, which is finer.
  */
 
-import { MAX_CONNECT_MS, MAX_WAIT_MS } from "./case.ts";
+import { BYSTANDER_TIMEOUT_MS, MAX_WAIT_MS } from "./case.ts";
 
 export type WaitKind = "read" | "write" | "ping" | "connect";
 
@@ -12,8 +12,9 @@ export type LongestWaits = Record<WaitKind, number>;
 
 export const noWaits = (): LongestWaits => ({ read: 0, write: 0, ping: 0, connect: 0 });
 
+/** A Java client with one address waits for a new session for its whole timeout. */
 export const limitMsOf = (kind: WaitKind): number =>
-  kind === "connect" ? MAX_CONNECT_MS : MAX_WAIT_MS;
+  kind === "connect" ? BYSTANDER_TIMEOUT_MS : MAX_WAIT_MS;
 
 /** A reading of all clocks. */
 interface Instant {
