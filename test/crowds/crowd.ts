@@ -93,7 +93,7 @@ export interface Crowd extends Machine {
   /** Whether the sessions have a timeout of 10 s instead of 30 s. */
   readonly hasShortSessions?: boolean;
 
-  /** Another session timeout. The servers must grant it: see `maxSessionTimeout`. */
+  /** Replaces the 30 s of sessions that are not short. `maxSessionTimeout` must allow it. */
   readonly sessionTimeoutMs?: number;
 
   readonly knownFault?: KnownFault;

@@ -12,7 +12,7 @@ export type LongestWaits = Record<WaitKind, number>;
 
 export const noWaits = (): LongestWaits => ({ read: 0, write: 0, ping: 0, connect: 0 });
 
-/** A Java client with one address waits for a new session for its whole timeout. */
+/** A Java client that knows one server waits for a new session for its whole timeout. */
 export const limitMsOf = (kind: WaitKind): number =>
   kind === "connect" ? BYSTANDER_TIMEOUT_MS : MAX_WAIT_MS;
 
