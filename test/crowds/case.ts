@@ -94,7 +94,7 @@ export interface KnownFault {
   readonly warning?: string;
 }
 
-/** A price of leases, which docs/deviations.md names. Any ensemble that lacks CPU time pays it. */
+/** A price of leases, which docs/deviations.md names. An ensemble short of CPU time may pay it. */
 export const LATE_LEASES: KnownFault = {
   what: "If busy servers take seconds to confirm leases, they send clients away.",
   causes: ["bystanders lost connections", "crowd lost connections"],

@@ -11,12 +11,17 @@ export const NAMED_CASES: readonly Case[] = [
   ...COSTS.map(caseOfCost),
 ];
 
-export function caseOfSeed(seed: number): Case {
-  const drawn = caseOfCrowd(`seed-${seed}`, drawCrowd(seed));
+/** Servers that are not throttled must confirm the leases of this many clients in time. */
+const MODEST_CROWD = 1000;
 
-  // Nobody has fitted the size of a drawn crowd to the machine. A standalone server has no leases
-  // to confirm.
-  return drawn.servers > 1 ? { ...drawn, knownFault: LATE_LEASES } : drawn;
+export function caseOfSeed(seed: number): Case {
+  const crowd = drawCrowd(seed);
+
+  // Only a lack of CPU time excuses late leases. A slow disk does not, because a confirmation needs
+  // no disk. And a standalone server needs no confirmation.
+  const mayLackCpu = crowd.cpuShare !== undefined || crowd.clients > MODEST_CROWD;
+  const isMarked = crowd.servers > 1 && mayLackCpu;
+  return caseOfCrowd(`seed-${seed}`, isMarked ? { ...crowd, knownFault: LATE_LEASES } : crowd);
 }
 
 /** A drawn crowd has a name too, such as `seed-7`. */

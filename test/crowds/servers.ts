@@ -30,7 +30,7 @@ const JAVA_HEAP_PERCENT = 70;
 
 /**
  * A sixth of Node's usual stack. A recursion whose depth grows with the crowd then ends the server
- * at a hundred clients or so, and not only in a rare run with thousands.
+ * with a sixth of the clients, and so shows in more runs.
  */
 const STACK_KIB = 160;
 
