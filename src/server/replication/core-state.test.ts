@@ -116,7 +116,8 @@ test("a learner's history", () => {
             core.commit(zxid(counter));
           } else if (name === "appended") {
             core.appended(zxid(counter));
-          } else {
+          } else if (core.state.loggingUpTo === null) {
+            // The peer chart does not ask again while the log is being written.
             core.logCommitted();
           }
         },
