@@ -15,10 +15,10 @@ import { parseConfig, type ServerConfig, withMyId } from "../../src/server/confi
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
 import type { Transmission } from "../../src/testing/host/network.ts";
 import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
-import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import type { SimServer, SimServerOptions } from "../../src/testing/host/sim-server.ts";
 import { poisonedMemory } from "../poisoned-memory.ts";
 
-export interface ScenarioOptions {
+export interface ScenarioOptions extends Pick<SimServerOptions, "stopwatch" | "turnMs"> {
   readonly seed: number;
   /** Number of voters. Their ids begin at 1, and the observers' ids follow. */
   readonly servers: number;
@@ -81,6 +81,8 @@ export class ScenarioEnsemble extends SimEnsemble {
           disk.minDelayMs + this.random.next() * (disk.maxDelayMs - disk.minDelayMs),
         observed,
         traced,
+        stopwatch: options.stopwatch,
+        turnMs: options.turnMs,
       });
     }
   }

@@ -17,6 +17,12 @@ export type Stopwatch = () => number;
  */
 export const TXN_SLICE_MS = threshold("time for txns", 100, 0.01);
 
+/**
+ * The time in ms for the clients whose requests arrive in a turn, and the same again for those that
+ * have had to wait. Four-letter words get as much.
+ */
+export const CLIENT_SLICE_MS = threshold("time for clients", 5, 0.01);
+
 /** A period that begins when it is first asked for, and lasts until it is renewed. */
 export class TimeSlice {
   readonly #stopwatch: Stopwatch;

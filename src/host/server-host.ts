@@ -373,11 +373,16 @@ class ServerHost {
     // Thousands of readable sockets hold up the heartbeats as one long txn does.
     reportProgress();
 
-    if (!this.#isTurnEndDue) {
-      this.#isTurnEndDue = true;
-      // Runs after the poll phase, when every socket that was readable in this turn has been read.
-      setImmediate(this.#endTurnUnlessAccepting);
-    }
+    this.#askForTurn();
+  };
+
+  /** Makes sure that the current turn ends. If none is under way, one begins. */
+  readonly #askForTurn = (): void => {
+    if (this.#isTurnEndDue) return;
+    this.#isTurnEndDue = true;
+
+    // Runs after the poll phase, when every socket that was readable in this turn has been read.
+    setImmediate(this.#endTurnUnlessAccepting);
   };
 
   /**
@@ -423,6 +428,8 @@ class ServerHost {
       this.#perform(effect);
       reportProgress();
     }
+
+    this.#sockets.turnEnded();
   }
 
   #perform(effect: Effect): void {

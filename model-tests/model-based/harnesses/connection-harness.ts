@@ -116,6 +116,11 @@ export class ConnectionHarness extends RecordingHarness {
       return "nothing is read from a paused connection";
     }
 
+    // Until a frame begins, the client may be a monitor, which needs no role.
+    if (chart.state === "handshaking" && event.type === "ROLE_ENDED") {
+      this.#client.send(Buffer.from([0, 0, 0, 45]));
+    }
+
     if (event.type === "LOGIN_REFUSED") {
       if (chart.state === "established.paused") return "nothing is read from a paused connection";
       if (chart.state === "established.identifying") {

@@ -220,11 +220,11 @@ export class HttpService {
   /** Chooses HTTP or HTTPS by the first byte, and puts that byte back. */
   #detectTls(socket: Socket, https: HttpsOptions): void {
     socket.once("data", (first) => {
-      socket.pause();
+      // The bytes go back at once. An empty stream would end if its client has stopped sending.
+      socket.pause().unshift(first);
       setImmediate(() => {
         if (socket.destroyed) return;
 
-        socket.unshift(first);
         if (first[0] === TLS_HANDSHAKE) {
           this.#speakHttps(socket, https);
         } else if (https.required) {

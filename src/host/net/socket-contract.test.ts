@@ -54,6 +54,19 @@ test("a client is known by its own address, in the form that ACLs use", async ()
   expect(accepted.tls).toBeNull();
 });
 
+test("a peer that has stopped sending gets the output of that turn, however long it is", async () => {
+  const host = await RealHost.start();
+  const port = await listen(host, "client");
+  host.react = (input) =>
+    input.type === "SOCKET_DATA" ? [new SocketEnd(host, input.socket).write("answer")] : [];
+
+  // Each further client prolongs the turn, in which the ends of the earlier ones are then read.
+  const ask = async () => (await connect(port, ADDRESS).end("?").toArray()).join("");
+  const answers = await Promise.all(Array.from({ length: 20 }, ask));
+
+  expect(new Set(answers)).toEqual(new Set(["answer"]));
+});
+
 test("a reset by the peer closes the socket with an error", async () => {
   const host = await RealHost.start();
   const { client, accepted } = await connectClient(host, await listen(host, "client"));

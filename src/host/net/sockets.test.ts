@@ -178,10 +178,12 @@ test("a paused connection can be written to after the other side's end, until it
   stream.push(null);
   stream.read(0);
   await new Promise(setImmediate);
+  host.turnEnded();
   expect(stream.readableEnded).toBe(true);
   expect(stream.writableEnded).toBe(false);
 
   host.resume(1);
+  host.turnEnded();
   expect(stream.writableEnded).toBe(true);
 });
 

@@ -20,7 +20,6 @@ import { setLongTimeout } from "../long-timeout.ts";
 import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
-import type { OnData } from "./shared-receive-buffer.ts";
 import { RecordWriter } from "./tls-records.ts";
 import { HANDSHAKE_BEGUN, type OnAccepted, type Transports } from "./transport.ts";
 
@@ -90,6 +89,8 @@ interface HostSocket extends Duplex {
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
+  /** The number of the last turn in which bytes have arrived. */
+  lastInputTurn: number;
   /** null unless this is a client with TLS. */
   records: RecordWriter | null;
 }
@@ -109,9 +110,14 @@ export class Sockets {
   readonly #listeners = new Map<string, OwnAddress>();
 
   // The listeners that all sockets share.
-  readonly #onData: OnData;
+  readonly #onData: (socket: Duplex, chunk: Buffer) => void;
+  readonly #onEnd: (this: HostSocket) => void;
   readonly #onClose: (this: HostSocket) => void;
 
+  /** The sockets whose peers have stopped sending, and that are closed after this turn. */
+  readonly #halfClosed: Duplex[] = [];
+
+  #turn = 1;
   #nextAcceptedId = 1;
 
   /** Whether a client port has taken a connection since the last `takeHasAccepted`. */
@@ -123,8 +129,16 @@ export class Sockets {
     this.#options = options;
     this.#deliver = deliver;
 
-    this.#onData = (socket, chunk) =>
-      deliver({ type: "SOCKET_DATA", socket: (socket as Duplex as HostSocket).hostId, chunk });
+    this.#onData = (stream, chunk) => {
+      const socket = stream as HostSocket;
+      socket.lastInputTurn = this.#turn;
+      deliver({ type: "SOCKET_DATA", socket: socket.hostId, chunk });
+    };
+
+    const peerEnded = (socket: HostSocket): void => this.#peerEnded(socket);
+    this.#onEnd = function () {
+      peerEnded(this);
+    };
 
     this.#onClose = function () {
       const { hostId: socket, failure: error } = this;
@@ -381,22 +395,33 @@ export class Sockets {
 
   /** Stops reading from a connection, so that TCP slows its sender down. */
   pause(id: SocketId): void {
-    const socket = this.#sockets.get(id);
-    if (socket === undefined) return;
-
-    // TLS notices the other side's end even during a pause. It must not end the output before
-    // reading continues.
-    socket.allowHalfOpen = true;
-    socket.pause();
+    this.#sockets.get(id)?.pause();
   }
 
   resume(id: SocketId): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
 
-    socket.allowHalfOpen = false;
-    if (socket.readableEnded) socket.end();
+    if (socket.readableEnded) this.#halfClosed.push(socket);
     socket.resume();
+  }
+
+  /**
+   * A peer that has stopped sending may still read. If its last bytes have come in this turn, their
+   * answer has not been written yet.
+   */
+  #peerEnded(socket: HostSocket): void {
+    if (socket.lastInputTurn === this.#turn) {
+      this.#halfClosed.push(socket);
+    } else {
+      endUnlessPaused(socket);
+    }
+  }
+
+  /** To be called when the effects of a turn have been performed. */
+  turnEnded(): void {
+    this.#turn++;
+    if (this.#halfClosed.length > 0) this.#halfClosed.splice(0).forEach(endUnlessPaused);
   }
 
   closeAll(): void {
@@ -420,8 +445,8 @@ export class Sockets {
    * @param carrier the TCP or TLS connection below `stream`, which has the client's address
    */
   join(stream: Duplex, carrier: Socket): void {
-    const id = this.#announce("client", stream, carrier, null);
-    stream.on("data", (chunk: Buffer) => this.#deliver({ type: "SOCKET_DATA", socket: id, chunk }));
+    this.#announce("client", stream, carrier, null);
+    stream.on("data", (chunk: Buffer) => this.#onData(stream, chunk));
   }
 
   #accept(port: ListenPort, socket: Socket, tls: TlsPeer | null): void {
@@ -447,7 +472,7 @@ export class Sockets {
   }
 
   /** Numbers an incoming connection, and delivers SOCKET_ACCEPTED. */
-  #announce(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): SocketId {
+  #announce(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): void {
     const id = this.#nextAcceptedId;
     this.#nextAcceptedId += 2;
     this.#adopt(id, stream, port);
@@ -457,7 +482,6 @@ export class Sockets {
       port: carrier.remotePort ?? 0,
     };
     this.#deliver({ type: "SOCKET_ACCEPTED", socket: id, port, remote, tls });
-    return id;
   }
 
   /** Makes a connection known under its number, until it closes. */
@@ -465,18 +489,25 @@ export class Sockets {
     const hostSocket = socket as HostSocket;
     hostSocket.hostId = id;
     hostSocket.failure = undefined;
+    hostSocket.lastInputTurn = 0;
     hostSocket.isForElection = port === "election";
     hostSocket.copiesOnWrite = "encrypted" in socket;
     hostSocket.records =
       hostSocket.copiesOnWrite && isForClients(port) ? new RecordWriter(socket) : null;
 
     this.#sockets.set(id, socket);
-    socket.on("error", recordFailure).on("close", this.#onClose);
+    socket.allowHalfOpen = true;
+    socket.on("error", recordFailure).on("end", this.#onEnd).on("close", this.#onClose);
   }
 }
 
 function isForClients(port: ListenPort): boolean {
   return port === "client" || port === "secureClient";
+}
+
+/** For the server, the peer's end of a paused connection is unread, like the bytes before it. */
+function endUnlessPaused(socket: Duplex): void {
+  if (socket.writable && !socket.isPaused()) socket.end();
 }
 
 function recordFailure(this: Duplex, cause: NodeJS.ErrnoException): void {

@@ -316,7 +316,7 @@ export class ClientService {
    */
   flush(effects: Effects): void {
     const nowMs = this.#options.environment.monotonicMs();
-    const hasWordsLeft = this.#openings.words.endTurn(nowMs, effects);
+    const hasWordsLeft = this.#openings.words.endTurn(nowMs);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);

@@ -50,6 +50,11 @@ export interface SimHostOptions {
   readonly random: () => number;
   /** Decides where turns end. By default it stands still, so every turn has time for everything. */
   readonly stopwatch?: Stopwatch | undefined;
+  /**
+   * For how long the next turn takes inputs before its effects are performed. A real turn lasts up
+   * to 100 ms while clients keep connecting. By default, a turn takes no time.
+   */
+  readonly turnMs?: (() => number) | undefined;
   readonly memory?: MemoryRules | undefined;
   /** How far this host's wall clock is ahead of the virtual one. Default 0. */
   readonly aheadMs?: number;
@@ -90,6 +95,10 @@ export class SimHost {
   /** The open connections by socket. `#writes` is used only with `MemoryRules`. */
   readonly #streams = new Map<number, Stream>();
   readonly #writes = new Map<number, SocketWrites>();
+
+  /** The sockets that the server has paused, and those whose peers have stopped sending. */
+  readonly #paused = new Set<number>();
+  readonly #halfClosed = new Set<number>();
 
   /** Which of the server's ports listens at each address. */
   readonly #listening = new Map<string, ListenPort>();
@@ -152,10 +161,13 @@ export class SimHost {
     }
 
     this.#step(input);
+    this.#askForTurn();
+  }
 
+  #askForTurn(): void {
     if (this.#isTurnEndScheduled) return;
     this.#isTurnEndScheduled = true;
-    this.#options.clock.after(0, () => this.endTurn());
+    this.#options.clock.after(this.#options.turnMs?.() ?? 0, () => this.endTurn());
   }
 
   /** Performs the effects of all inputs of this turn. */
@@ -170,6 +182,11 @@ export class SimHost {
     this.#effects = [];
     for (const effect of effects) {
       if (!this.#isKilled) this.#perform(effect);
+    }
+
+    // As in the real host, a peer that has stopped sending still gets the output of this turn.
+    for (const socket of this.#halfClosed) {
+      if (!this.#paused.has(socket)) this.#close(socket);
     }
   }
 
@@ -218,8 +235,10 @@ export class SimHost {
       case "socket.destroy":
         return this.#streams.get(effect.socket)?.destroy();
       case "socket.pause":
+        this.#paused.add(effect.socket);
         return this.#streams.get(effect.socket)?.pause(true);
       case "socket.resume":
+        this.#paused.delete(effect.socket);
         return this.#streams.get(effect.socket)?.pause(false);
       case "listen":
         return this.#listen(effect);
@@ -353,9 +372,15 @@ export class SimHost {
       data: (chunk) => {
         if (this.#streams.has(socket)) this.input({ type: "SOCKET_DATA", socket, chunk });
       },
+      halfClosed: () => {
+        this.#halfClosed.add(socket);
+        if (this.#missed === null) this.#askForTurn();
+      },
       closed: (error) => {
         if (!this.#streams.delete(socket)) return;
         this.#writes.delete(socket);
+        this.#paused.delete(socket);
+        this.#halfClosed.delete(socket);
         this.input(
           error === undefined
             ? { type: "SOCKET_CLOSED", socket }

@@ -11,7 +11,10 @@ import { FakeDisk } from "./fake-disk.ts";
 import { SimHost, type SimHostOptions } from "./sim-host.ts";
 
 export interface SimServerOptions
-  extends Pick<SimHostOptions, "name" | "config" | "clock" | "network" | "memory" | "stopwatch"> {
+  extends Pick<
+    SimHostOptions,
+    "name" | "config" | "clock" | "network" | "memory" | "stopwatch" | "turnMs"
+  > {
   readonly random: Random;
   /**
    * Time in ms by which each start of a server advances its wall clock. Session ids begin with the

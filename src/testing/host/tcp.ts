@@ -14,6 +14,8 @@ export interface StreamEnd {
   readonly host: string;
   connected(): void;
   data(chunk: Buffer): void;
+  /** The peer sends no more, but still reads. The owner closes the socket when it is done. */
+  halfClosed?(): void;
   /** `error` is missing after an orderly end, and when the owner has closed the socket itself. */
   closed(error?: string): void;
 }
@@ -23,6 +25,8 @@ export interface Stream {
   write(bytes: Buffer): void;
   /** Closes the connection in an orderly way, with FIN. */
   end(): void;
+  /** Ends only this direction, as `nc -N` does. The owner still gets what the peer sends. */
+  halfClose?(): void;
   /** Closes the connection with a reset. */
   destroy(): void;
   /** Stops or continues reading. */
@@ -182,8 +186,11 @@ export class Connection {
 const CONNECTED = Symbol("connected");
 const FIN = Symbol("FIN");
 
+/** The FIN of a socket that goes on reading. */
+const HALF_CLOSE = Symbol("half close");
+
 /** What travels to a socket. A string is the error with which the connection ends. */
-type Segment = Buffer | typeof CONNECTED | typeof FIN | string;
+type Segment = Buffer | typeof CONNECTED | typeof FIN | typeof HALF_CLOSE | string;
 
 /** One end of a connection, with everything that is on its way to it. */
 class Socket implements Stream {
@@ -264,6 +271,10 @@ class Socket implements Stream {
 
   end(): void {
     this.#close(FIN);
+  }
+
+  halfClose(): void {
+    if (this.owner !== null) this.#connection.peerOf(this).enqueue(HALF_CLOSE);
   }
 
   destroy(): void {
@@ -401,6 +412,8 @@ class Socket implements Stream {
   #deliver(owner: StreamEnd, segment: Segment): void {
     if (segment === CONNECTED) {
       owner.connected();
+    } else if (segment === HALF_CLOSE) {
+      owner.halfClosed?.();
     } else if (Buffer.isBuffer(segment)) {
       this.#queuedBytes -= segment.length;
       owner.data(segment);

@@ -170,7 +170,7 @@ export class Connections {
     });
   }
 
-  /** Starts or stops receiving on the socket of a paused connection, which stays paused. */
+  /** Starts or stops receiving on the socket, without a step in the connection's chart. */
   setReceiving({ socket }: ClientConnection, { isReceiving }: { isReceiving: boolean }): void {
     this.#effects.push({ type: isReceiving ? "socket.resume" : "socket.pause", socket });
   }
@@ -344,10 +344,14 @@ export class Connections {
     }
   }
 
-  /** Closes all connections without sending anything, because the server's role has ended. */
+  /**
+   * Closes the connections of all clients without sending anything, because the server's role has
+   * ended. Four-letter words need no role, and are still answered.
+   */
   dropAll(): void {
     for (const connection of this.all.values()) {
-      if (!isClosed[connection.state]) this.step(connection, "ROLE_ENDED");
+      const { state, handshake } = connection;
+      if (handshake.sendsFrames && !isClosed[state]) this.step(connection, "ROLE_ENDED");
     }
   }
 

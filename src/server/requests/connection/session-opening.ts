@@ -119,7 +119,7 @@ export class SessionOpening {
     this.#newClientsWait = newClientsWait;
 
     this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
-    this.words = new WordAnswers(connections);
+    this.words = new WordAnswers(connections, options.stopwatch);
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 

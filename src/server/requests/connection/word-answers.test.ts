@@ -9,9 +9,10 @@ const SLICE = "x".repeat(65_536);
 const CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };
 const ignore = (): void => {};
 
-function answering() {
+/** @param stopwatch by default, a turn has time for everything */
+function answering(stopwatch = () => 0) {
   const connections = new Connections(new ServerCounters(0), ignore, 10_000, ignore);
-  const words = new WordAnswers(connections);
+  const words = new WordAnswers(connections, stopwatch);
 
   const ask = (socket: number, text: Iterable<string>): ClientConnection => {
     const connection = new ClientConnection(
@@ -28,7 +29,8 @@ function answering() {
 
   const turn = (): string[] => {
     const effects: Effects = [];
-    const again = words.endTurn(0, effects) ? ["again"] : [];
+    connections.takeEffects(effects);
+    const again = words.endTurn(0) ? ["again"] : [];
     connections.flush(effects, () => false);
     connections.takeEffects(effects);
 
@@ -44,15 +46,36 @@ function answering() {
 test("a short answer is sent in the turn of its word", () => {
   const { ask, turn } = answering();
   ask(1, ["im", "ok"]);
-  expect(turn()).toEqual(["write 1", "close 1"]);
+  expect(turn()).toEqual(["pause 1", "write 1", "close 1"]);
+});
+
+test("a turn answers as many words as it has time for", () => {
+  let nowMs = 0;
+  const { ask, turn } = answering(() => nowMs);
+  function* takesThreeMs() {
+    nowMs += 3;
+    yield "imok";
+  }
+  const answered = () => turn().filter((effect) => effect.startsWith("write"));
+
+  for (const socket of [1, 3, 5, 7, 9]) ask(socket, takesThreeMs());
+  expect(answered()).toEqual(["write 1", "write 3", "write 5", "write 7"]);
+  expect(answered()).toEqual(["write 9"]);
 });
 
 test("answers take turns, and a long one continues only when its last slice was sent", () => {
   const { ask, turn } = answering();
   const long = ask(1, [SLICE, "end"]);
   ask(3, ["imok"]);
-  expect(turn()).toEqual(["pause 1", "pause 3", "write 1", "drain 1", "again"]);
-  expect(turn()).toEqual(["write 3", "close 3", "again"]);
+  expect(turn()).toEqual([
+    "pause 1",
+    "pause 3",
+    "write 1",
+    "drain 1",
+    "write 3",
+    "close 3",
+    "again",
+  ]);
   expect(turn()).toEqual([]);
   long.drained([]);
   expect(turn()).toEqual(["write 1", "close 1"]);

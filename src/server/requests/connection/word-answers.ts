@@ -1,48 +1,44 @@
 /**
  * Sends the answers to four-letter words (`ruok`, `mntr`, `wchp`, ...). A list of all watches can
- * have hundreds of megabytes, and must neither block the event loop nor fill the memory. So each
- * turn of the event loop creates one slice of one answer, and only for a connection that has
- * accepted the earlier slices.
+ * have hundreds of megabytes, and must neither block the event loop nor fill the memory. So answers
+ * are created in parts, for a few milliseconds of each turn. A connection gets its next part only
+ * when it has accepted the earlier ones.
  */
-import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { threshold } from "../../../common/threshold.ts";
+import { CLIENT_SLICE_MS, type Stopwatch, TimeSlice } from "../../../common/time-slice.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
-const SLICE_CHARACTERS = threshold("word slice", 65_536, 200);
-
-interface Answer {
-  /** The rest of the text, which is computed as it is read. */
-  readonly pieces: Iterator<string>;
-
-  /** Whether reading from the socket has been paused. */
-  isSocketPaused: boolean;
-}
+const PART_CHARACTERS = threshold("word slice", 65_536, 200);
 
 export class WordAnswers {
   readonly #connections: Connections;
+  readonly #slice: TimeSlice;
 
-  /** The unfinished answers. The one that has waited longest is first. */
-  readonly #answers = new Map<ClientConnection, Answer>();
+  /**
+   * The rest of each unfinished answer, which is computed as it is read. The answer that has waited
+   * longest is first.
+   */
+  readonly #answers = new Map<ClientConnection, Iterator<string>>();
 
-  /** Whether the one slice of this turn has been created. */
-  #hasWrittenSlice = false;
-
-  constructor(connections: Connections) {
+  constructor(connections: Connections, stopwatch: Stopwatch) {
     this.#connections = connections;
+    this.#slice = new TimeSlice(stopwatch, CLIENT_SLICE_MS);
   }
 
   /** Starts an answer: at once if no other is in progress, otherwise when its turn comes. */
   add(connection: ClientConnection, text: Iterable<string>): void {
-    const answer = { pieces: text[Symbol.iterator](), isSocketPaused: false };
-    if (this.#hasWrittenSlice || this.#answers.size > 0) {
-      this.#answers.set(connection, answer);
-      return;
-    }
+    // Tools like nc end their side after the word, and the answer may take several turns. The
+    // socket stays open for as long as that end is not read.
+    this.#connections.setReceiving(connection, { isReceiving: false });
 
-    this.#hasWrittenSlice = true;
-    this.#writeSlice(connection, answer);
+    const pieces = text[Symbol.iterator]();
+    if (this.#answers.size > 0 || this.#slice.isOver()) {
+      this.#answers.set(connection, pieces);
+    } else {
+      this.#writePart(connection, pieces);
+    }
   }
 
   /** Whether the connection has an unfinished answer. */
@@ -51,47 +47,46 @@ export class WordAnswers {
   }
 
   /** Called before the turn's output is sent. Returns whether another turn is needed. */
-  endTurn(nowMs: number, effects: Effects): boolean {
-    let hasWrittenSlice = this.#hasWrittenSlice;
-    this.#hasWrittenSlice = false;
+  endTurn(nowMs: number): boolean {
+    this.#slice.renew();
     if (this.#answers.size === 0) return false;
 
-    for (const [connection, answer] of this.#answers) {
+    let needsTurn = false;
+    for (const [connection, pieces] of [...this.#answers]) {
       if (!awaitsFirstFrame[connection.state]) {
         // The connection has ended before its answer.
-        answer.pieces.return?.();
+        pieces.return?.();
         this.#answers.delete(connection);
-      } else if (!hasWrittenSlice && !connection.hasBacklog) {
-        hasWrittenSlice = true;
+      } else if (!connection.hasBacklog) {
+        // This client waits for the server, so it must not be closed for its silence.
         connection.lastActiveMs = nowMs;
-        this.#writeSlice(connection, answer);
-      } else if (!answer.isSocketPaused) {
-        // Tools like nc end their side after the word. Reading that end would close the socket
-        // before the answer is sent.
-        answer.isSocketPaused = true;
-        effects.push({ type: "socket.pause", socket: connection.socket });
+
+        const mustWait = connection.unflushedBytes > 0 || this.#slice.isOver();
+        if (mustWait || this.#writePart(connection, pieces) === "more") needsTurn = true;
       }
     }
 
-    return hasWrittenSlice && this.#answers.size > 0;
+    this.#slice.renew();
+    return needsTurn;
   }
 
-  #writeSlice(connection: ClientConnection, answer: Answer): void {
-    let slice = "";
-    while (slice.length < SLICE_CHARACTERS.value) {
-      const piece = answer.pieces.next();
+  #writePart(connection: ClientConnection, pieces: Iterator<string>): "more" | "done" {
+    let part = "";
+    while (part.length < PART_CHARACTERS.value) {
+      const piece = pieces.next();
       if (piece.done === true) break;
-      slice += piece.value;
+      part += piece.value;
     }
-    connection.output().raw(Buffer.from(slice));
+    connection.output().raw(Buffer.from(part));
 
-    // An unfinished answer moves to the end of the map, where the loop of `endTurn` visits it
-    // again.
     this.#answers.delete(connection);
-    if (slice.length < SLICE_CHARACTERS.value) {
+    if (part.length < PART_CHARACTERS.value) {
       this.#connections.step(connection, "WORD_ANSWERED");
-    } else {
-      this.#answers.set(connection, answer);
+      return "done";
     }
+
+    // An unfinished answer goes to the end of the line.
+    this.#answers.set(connection, pieces);
+    return "more";
   }
 }

@@ -18,7 +18,7 @@ import { assert } from "../../../common/assert.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
-import { TimeSlice } from "../../../common/time-slice.ts";
+import { CLIENT_SLICE_MS, TimeSlice } from "../../../common/time-slice.ts";
 import { isThrottlable, OP_OFFSET, REQUEST_HEADER_BYTES } from "../base/request-kinds.ts";
 import type { ServingOptions } from "../base/serving-options.ts";
 import type { ClientConnection } from "../connection/client-connection.ts";
@@ -28,9 +28,6 @@ import type { PendingRequest } from "../connection/request-queue.ts";
 import { MIN_PREFETCH_BYTES, type Reads } from "../read/reads.ts";
 import { RequestLimits } from "./request-limits.ts";
 import { hasOneSmallRequest } from "./small-requests.ts";
-
-/** The time in ms for the clients whose requests arrive in a turn, and again for the line. */
-const SLICE_MS = threshold("time for clients", 5, 0.01);
 
 /**
  * A getData or an exists is so quick that reading the clock for each would be noticeable. So it is
@@ -90,7 +87,7 @@ export class Scheduler {
     this.#connections = connections;
     this.#reads = reads;
     this.#executor = executor;
-    this.#slice = new TimeSlice(options.stopwatch, SLICE_MS);
+    this.#slice = new TimeSlice(options.stopwatch, CLIENT_SLICE_MS);
     this.limits = new RequestLimits(options.config, options.counters);
   }
 
@@ -108,7 +105,7 @@ export class Scheduler {
     if (mustWait) {
       this.#awaitShare(connection);
     } else {
-      this.#serve(connection, nowMs + SLICE_MS.value);
+      this.#serve(connection, nowMs + CLIENT_SLICE_MS.value);
     }
   }
 
@@ -192,7 +189,7 @@ export class Scheduler {
     this.#line = [];
 
     // A client gives up if it hears nothing for long, so a longer line means shorter shares.
-    const shareMs = SLICE_MS.value / line.length;
+    const shareMs = CLIENT_SLICE_MS.value / line.length;
     const maxOutstanding = counters.outstanding + MAX_RESUMED_REQUESTS.value;
 
     const blocked: ClientConnection[] = [];
