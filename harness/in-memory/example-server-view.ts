@@ -110,9 +110,12 @@ export function exampleServer(
     counters,
     host: {
       environment: () => [["host.name", "localhost"]],
-      lastSnapshot: () => ({ zxid: makeZxid(1, 12), takenAtMs: WALL_MS }),
-      dataDirSize: () => 1234,
-      logDirSize: () => 67109337,
+      listDataFiles: (done) => done(),
+      dataFiles: () => ({
+        dataDirBytes: 1234,
+        logDirBytes: 67109337,
+        lastSnapshot: { zxid: makeZxid(1, 12), takenAtMs: WALL_MS },
+      }),
       openFileDescriptors: () => 41,
       maxFileDescriptors: () => 1024,
       memory: () => ({ usedBytes: 90 * 2 ** 20, limitBytes: 2 ** 30 }),

@@ -1,8 +1,10 @@
 /**
  * Information about the machine and the process, for the monitoring commands `envi`, `conf`, `dirs`
  * and `mntr`. The server does no I/O itself, so it gets these functions from its host.
+ *
+ * None of them throws, and none waits for a disk. What they read on request is in /proc.
  */
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import {
   arch,
   freemem,
@@ -14,25 +16,31 @@ import {
   totalmem,
   userInfo,
 } from "node:os";
-import { dirname, join } from "node:path";
-import type { Zxid } from "../../spec/vocabulary.ts";
+import { dirname } from "node:path";
 import type { HostFacts } from "../server/admin/view.ts";
-import { parseSnapshotName } from "../server/persistence/file-names.ts";
+import { DataFilesListing } from "./disk/data-files.ts";
+import type { DiskDirs } from "./disk/disk.ts";
 
-/** Sizes are computed on request, since these commands are for operators and not time-critical. */
-export function hostFacts(config: {
-  readonly dataDir: string;
-  readonly dataLogDir: string;
-}): HostFacts {
+/** @param askForTurn lets the server go on with an answer that has waited for a listing */
+export function hostFacts(dirs: DiskDirs, askForTurn: () => void): HostFacts {
+  const listing = new DataFilesListing(dirs);
+
+  // The user's name may come from a directory service, for which a running server must not wait.
+  const constants = constantEnvironment();
+
   return {
-    environment,
-    lastSnapshot: () => lastSnapshot(join(config.dataDir, "version-2")),
-    dataDirSize: () => directorySize(join(config.dataDir, "version-2")),
-    logDirSize: () => directorySize(join(config.dataLogDir, "version-2")),
-    openFileDescriptors: () => entryCount("/proc/self/fd"),
+    environment: () => [...constants, ...memoryEnvironment()],
+    listDataFiles: (done) => void listing.refresh().then(done).then(askForTurn),
+    dataFiles: () => listing.latest,
+    openFileDescriptors: () => countInProc("fd"),
     maxFileDescriptors,
-    memory: () => ({ usedBytes: process.memoryUsage.rss(), limitBytes: memoryLimitBytes() }),
+    memory: () => ({ usedBytes: residentBytes(), limitBytes: memoryLimitBytes() }),
   };
+}
+
+/** The resident memory of this process; -1 if it cannot be read. */
+export function residentBytes(): number {
+  return readOr(-1, process.memoryUsage.rss);
 }
 
 /** The memory of the machine, or the limit of the process's cgroup if that is lower. */
@@ -51,10 +59,9 @@ const ARCHITECTURES: Readonly<Record<string, string>> = {
  * The same lines in the same order as in Apache. Lines about Java contain the corresponding
  * information about Node.js.
  */
-function environment(): [string, string][] {
-  const mebibytes = (bytes: number) => `${Math.trunc(bytes / 2 ** 20)}MB`;
+function constantEnvironment(): [string, string][] {
   return [
-    ["host.name", hostname()],
+    ["host.name", readOr("<NA>", hostname)],
     ["java.version", `Node.js ${process.versions.node}`],
     ["java.vendor", "OpenJS Foundation"],
     ["java.home", dirname(dirname(process.execPath))],
@@ -66,67 +73,41 @@ function environment(): [string, string][] {
     ["os.arch", ARCHITECTURES[arch()] ?? arch()],
     ["os.version", release()],
     ["user.name", userName()],
-    ["user.home", homedir()],
-    ["user.dir", process.cwd()],
+    ["user.home", readOr("<NA>", homedir)],
+    ["user.dir", readOr("<NA>", process.cwd)],
+  ];
+}
+
+function memoryEnvironment(): [string, string][] {
+  const mebibytes = (bytes: number) => `${Math.floor(bytes / 2 ** 20)}MB`;
+  return [
     ["os.memory.free", mebibytes(freemem())],
     ["os.memory.max", mebibytes(memoryLimitBytes())],
-    ["os.memory.total", mebibytes(process.memoryUsage().rss)],
+    ["os.memory.total", mebibytes(residentBytes())],
   ];
 }
 
 /** In a container, the user id may have no name. */
 function userName(): string {
-  try {
-    return userInfo().username;
-  } catch {
-    return String(process.getuid?.() ?? "unknown");
-  }
+  return readOr(String(process.getuid?.() ?? "unknown"), () => userInfo().username);
 }
 
-/** The snapshot with the highest zxid, or null. A purge may remove files while they are listed. */
-function lastSnapshot(directory: string): { zxid: Zxid; takenAtMs: number } | null {
-  const snapshots = namesIn(directory)
-    .map((name) => parseSnapshotName({ name, size: 0 }))
-    .filter((file) => file !== null)
-    .sort((a, b) => b.zxid - a.zxid);
-
-  for (const { name, zxid } of snapshots) {
-    const entry = statSync(join(directory, name), { throwIfNoEntry: false });
-    if (entry !== undefined) return { zxid, takenAtMs: entry.mtimeMs };
-  }
-  return null;
-}
-
-function directorySize(directory: string): number {
-  let bytes = 0;
-  for (const name of namesIn(directory)) {
-    // A purge may remove a file after it was listed.
-    const entry = statSync(join(directory, name), { throwIfNoEntry: false });
-    if (entry?.isFile() === true) bytes += entry.size;
-  }
-  return bytes;
-}
-
-/** -1 if the directory cannot be read, as on systems without /proc. */
-function entryCount(directory: string): number {
-  const names = namesIn(directory);
-  return names.length === 0 ? -1 : names.length;
-}
-
-function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch {
-    return [];
-  }
+/** The number of this process's descriptors or threads; -1 if it is unknown. */
+export function countInProc(directory: "fd" | "task"): number {
+  return readOr(-1, () => readdirSync(`/proc/self/${directory}`).length);
 }
 
 /** The limit on open files; -1 if it is unknown. */
 export function maxFileDescriptors(): number {
+  const limits = readOr("", () => readFileSync("/proc/self/limits", "utf8"));
+  return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1);
+}
+
+/** Any system call can fail, for example for lack of descriptors. And only Linux has /proc. */
+function readOr<T>(unknown: T, read: () => T): T {
   try {
-    const limits = readFileSync("/proc/self/limits", "utf8");
-    return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1);
+    return read();
   } catch {
-    return -1;
+    return unknown;
   }
 }

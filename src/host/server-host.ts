@@ -9,7 +9,7 @@
  */
 
 import type { Zxid } from "../../spec/vocabulary.ts";
-import { messageOf } from "../common/errors.ts";
+import { messageOf, stackOf } from "../common/errors.ts";
 import type { Logger, LogMessage } from "../common/io/environment.ts";
 import type { Effect, Effects, Input } from "../common/io/inputs-and-effects.ts";
 import { onProgress, reportProgress } from "../common/progress.ts";
@@ -34,6 +34,7 @@ import { hostFacts, maxFileDescriptors } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnOfLowMemory } from "./logging/low-memory.ts";
+import { monitoringFailure } from "./logging/monitoring-failure.ts";
 import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { logPauses } from "./logging/pauses.ts";
 import { stateReport } from "./logging/state-report.ts";
@@ -268,12 +269,13 @@ class ServerHost {
     const files = new MembershipFiles(config, logger);
     this.#membershipFiles = files;
 
+    const dirs = diskDirs(config.dataDir, config.dataLogDir);
     this.#server = new Server({
       config,
       environment,
       stopwatch: environment.monotonicMs,
       cryptography,
-      host: hostFacts(config),
+      host: hostFacts(dirs, this.#askForTurn),
       lostLog,
       filesRewritten: () => rewriteSmallFiles(config, logger),
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
@@ -302,7 +304,7 @@ class ServerHost {
       lateHeartbeats: this.#lateHeartbeats,
     });
 
-    this.#disk = new NodeDisk(diskDirs(config.dataDir, config.dataLogDir), this.input);
+    this.#disk = new NodeDisk(dirs, this.input);
   }
 
   get lastZxid(): Zxid {
@@ -310,7 +312,11 @@ class ServerHost {
   }
 
   state(): LogMessage {
-    return stateReport(this.#server.view);
+    try {
+      return stateReport(this.#server.view);
+    } catch (error) {
+      return monitoringFailure(error);
+    }
   }
 
   /** Opens the HTTP ports, and lets the server begin to recover its data. */
@@ -504,7 +510,6 @@ class ServerHost {
    */
   #crash(error: unknown): void {
     this.#trace?.flush();
-    const stack = error instanceof Error ? (error.stack ?? error.message) : String(error);
     const lastSteps = this.#server.trace
       .steps()
       .slice(-STEPS_IN_CRASH_LOG)
@@ -513,7 +518,7 @@ class ServerHost {
     this.#logger({
       level: "error",
       message: "the server stops on an internal error",
-      data: { error: stack, lastSteps },
+      data: { error: stackOf(error), lastSteps },
     });
     this.#exit(INTERNAL_ERROR_EXIT_CODE);
   }

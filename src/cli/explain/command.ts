@@ -80,7 +80,7 @@ async function explain(
   const incidents = incidentsOf(incarnations);
   const notes = [...logged.notes, ...unexplainedOutagesOf(incarnations, incidents)];
 
-  if (page !== undefined) writePage(page, recordingOf(incarnations, incidents, notes));
+  if (page !== undefined) await writePage(page, recordingOf(incarnations, incidents, notes));
   process.stdout.write(
     json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations),
   );
@@ -88,8 +88,8 @@ async function explain(
 }
 
 /** Writes a copy of the server's live page, with the recording embedded for the page to replay. */
-function writePage(file: string, recording: Recording): void {
-  const page = builtFile("live.html");
+async function writePage(file: string, recording: Recording): Promise<void> {
+  const page = await builtFile("live.html");
   if (page === null)
     throw new UsageError(
       "--page needs the live page, which is not built yet. Run npm run build first.",

@@ -4,7 +4,11 @@
  * `/readyz`, and the live page at `/`.
  */
 import type { IncomingMessage } from "node:http";
-import { ADMIN_COMMAND_NAMES, answerCommand } from "../../server/admin/admin-commands.ts";
+import {
+  ADMIN_COMMAND_NAMES,
+  answerCommand,
+  showsFiles,
+} from "../../server/admin/admin-commands.ts";
 import { healthOf } from "../../server/admin/health.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import { builtFile } from "./built-file.ts";
@@ -24,12 +28,15 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
   const index = (request: IncomingMessage): HttpAnswer =>
     refuseUnlessGet(request) ?? { body: indexPage(commandUrl) };
 
-  const command = (url: URL): HttpAnswer => {
+  const command = (url: URL): HttpAnswer | Promise<HttpAnswer> => {
     const name = decoded(url.pathname.slice(commandUrl.length + 1));
-    return {
+    const answer = (): HttpAnswer => ({
       headers: { "content-type": "application/json" },
       body: answerCommand(server, name, (key) => url.searchParams.get(key) ?? undefined),
-    };
+    });
+
+    if (!showsFiles(name)) return answer();
+    return new Promise<void>((listed) => server.view.host.listDataFiles(listed)).then(answer);
   };
 
   return [
@@ -42,8 +49,8 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
   ];
 }
 
-function livePage(): HttpAnswer {
-  const page = builtFile(LIVE_PAGE);
+async function livePage(): Promise<HttpAnswer> {
+  const page = await builtFile(LIVE_PAGE);
   if (page === null) {
     return { status: 404, headers: { refresh: "3" }, body: PAGE_NOT_BUILT };
   }

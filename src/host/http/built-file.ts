@@ -1,5 +1,6 @@
 /** Reads the web pages that the build bundles into `build/web`, such as the AdminServer's. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFile } from "node:fs/promises";
+import { isErrno } from "../disk/directory-listing.ts";
 
 const PAGES = new URL(pathToPages(import.meta.url), import.meta.url);
 
@@ -10,7 +11,9 @@ function pathToPages(moduleUrl: string): string {
 }
 
 /** The content of a page that the build has created; null if it does not exist. */
-export function builtFile(name: string): string | null {
-  const file = new URL(name, PAGES);
-  return existsSync(file) ? readFileSync(file, "utf8") : null;
+export function builtFile(name: string): Promise<string | null> {
+  return readFile(new URL(name, PAGES), "utf8").catch((error: unknown) => {
+    if (!isErrno(error, "ENOENT")) throw error;
+    return null;
+  });
 }

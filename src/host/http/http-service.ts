@@ -377,6 +377,10 @@ export class HttpService {
       if (answer instanceof Promise) {
         this.#pacer.endSlice(startMs);
         answer = await answer;
+
+        // Many handlers may have waited for the same thing, and must not all work at once.
+        const isWorkLeft = typeof answer.body !== "string" && !(answer.body instanceof Readable);
+        if (isWorkLeft && !(await this.#pacer.waitForTurn(connection))) return;
         startMs = performance.now();
       }
 
@@ -397,8 +401,13 @@ export class HttpService {
       }
     } catch (error) {
       this.#options.failed(error);
-      if (!response.headersSent) response.writeHead(500, { connection: "close" });
-      response.end();
+
+      // An answer that has begun is broken off, so that its client does not take it for complete.
+      if (response.headersSent) {
+        response.destroy();
+      } else {
+        response.writeHead(500, { connection: "close" }).end();
+      }
     }
   }
 

@@ -8,6 +8,7 @@ import type { Socket } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
 import type { ServerId, Zxid } from "../../../spec/vocabulary.ts";
+import { stackOf } from "../../common/errors.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
@@ -157,7 +158,7 @@ function adminService(
       config: clientRulesOf(server.view),
       site,
       join: actions.join,
-      inspect: (webSocket) => sendInspection(server.view, webSocket),
+      inspect: (webSocket) => sendInspection(server.view, webSocket, logger),
     }),
   };
 }
@@ -208,11 +209,10 @@ function open(
   logger: Logger,
 ): HttpService {
   const failed = (error: unknown): void => {
-    const stack = error instanceof Error ? error.stack : String(error);
     logger({
       level: "error",
       message: "An HTTP request failed.",
-      data: { server: name, error: stack },
+      data: { server: name, error: stackOf(error) },
     });
   };
 

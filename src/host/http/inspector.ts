@@ -6,7 +6,9 @@
  */
 import type { WebSocket } from "ws";
 import { Inspection } from "../../common/charts/inspection.ts";
+import type { Logger } from "../../common/io/environment.ts";
 import type { ServerView } from "../../server/admin/view.ts";
+import { monitoringFailure } from "../logging/monitoring-failure.ts";
 import { refuseUnlessGet } from "./command-answers.ts";
 import type { HttpRoute } from "./http-service.ts";
 import { INSPECTION_PATH } from "./web-clients.ts";
@@ -20,7 +22,7 @@ const PING_MS = 10_000;
 const MAX_UNSENT_BYTES = 2 ** 22;
 
 /** Sends the charts that are running now, and then every step, until the WebSocket closes. */
-export function sendInspection(view: ServerView, webSocket: WebSocket): void {
+export function sendInspection(view: ServerView, webSocket: WebSocket, logger: Logger): void {
   const inspection = new Inspection({
     server: view.config.serverId,
     wallMs: () => view.wallMs(),
@@ -33,7 +35,16 @@ export function sendInspection(view: ServerView, webSocket: WebSocket): void {
     },
   });
 
-  const { running, end } = view.watchCharts((...step) => inspection.step(...step));
+  // A watcher is called inside a step of the server, which an exception would stop.
+  const { running, end } = view.watchCharts((...step) => {
+    try {
+      inspection.step(...step);
+    } catch (error) {
+      logger(monitoringFailure(error));
+      webSocket.terminate();
+    }
+  });
+
   const pings = setInterval(() => webSocket.ping(), PING_MS);
   webSocket.on("error", () => webSocket.terminate());
   webSocket.on("close", () => {
@@ -56,7 +67,7 @@ export function inspectorRoute(): HttpRoute {
   };
 }
 
-/** JSON.stringify throws for a bigint, and an inspection must never harm its server. */
+/** JSON.stringify throws for a bigint. */
 function withoutBigInt(_key: string, value: unknown): unknown {
   return typeof value === "bigint" ? String(value) : value;
 }

@@ -3,13 +3,13 @@
  * server's own metrics come from src/server/admin; those of the process are measured here.
  */
 
-import { readdirSync } from "node:fs";
 import { monitorEventLoopDelay, PerformanceObserver, performance } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { MinMaxSum } from "../../common/telemetry/series.ts";
 import { exposition } from "../../server/admin/exposition.ts";
 import { exportedMetrics, gauge, type Metric } from "../../server/admin/metrics.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
+import { countInProc, residentBytes } from "../host-facts.ts";
 import type { HttpRoute } from "./http-service.ts";
 
 const CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";
@@ -69,14 +69,14 @@ export function startProcessMetrics(): () => Metric[] {
   const startedAtSeconds = performance.timeOrigin / 1000;
 
   return () => {
-    const { heapUsed, external, rss } = process.memoryUsage();
+    const heap = getHeapStatistics();
     const { user, system } = process.cpuUsage();
     const utilization = performance.eventLoopUtilization();
 
     const metrics: Metric[] = [
-      gauge("jvm_memory_bytes_used", heapUsed, { area: "heap" }),
-      gauge("jvm_memory_bytes_used", external, { area: "nonheap" }),
-      gauge("jvm_memory_bytes_max", getHeapStatistics().heap_size_limit, { area: "heap" }),
+      gauge("jvm_memory_bytes_used", heap.used_heap_size, { area: "heap" }),
+      gauge("jvm_memory_bytes_used", heap.external_memory, { area: "nonheap" }),
+      gauge("jvm_memory_bytes_max", heap.heap_size_limit, { area: "heap" }),
       ...getHeapSpaceStatistics().map((space) =>
         gauge("jvm_memory_pool_bytes_used", space.space_used_size, { pool: space.space_name }),
       ),
@@ -87,15 +87,15 @@ export function startProcessMetrics(): () => Metric[] {
         series: collections,
         quantiles: [],
       },
-      gauge("jvm_threads_current", countIn("/proc/self/task")),
+      gauge("jvm_threads_current", countInProc("task")),
       {
         type: "counter",
         name: "process_cpu_seconds_total",
         value: (user + system) / MICROS_PER_SECOND,
       },
-      gauge("process_resident_memory_bytes", rss),
+      gauge("process_resident_memory_bytes", residentBytes()),
       gauge("process_start_time_seconds", startedAtSeconds),
-      gauge("process_open_fds", countIn("/proc/self/fd")),
+      gauge("process_open_fds", countInProc("fd")),
       gauge("nodejs_eventloop_lag_p50_seconds", lagSeconds(delay.percentile(50))),
       gauge("nodejs_eventloop_lag_p99_seconds", lagSeconds(delay.percentile(99))),
       gauge("nodejs_eventloop_lag_max_seconds", lagSeconds(delay.max)),
@@ -109,13 +109,4 @@ export function startProcessMetrics(): () => Metric[] {
     lastUtilization = utilization;
     return metrics;
   };
-}
-
-/** The number of entries in a directory of /proc; -1 if the platform does not have it. */
-function countIn(directory: string): number {
-  try {
-    return readdirSync(directory).length;
-  } catch {
-    return -1;
-  }
 }

@@ -2,12 +2,12 @@
  * `GET /commands/snapshot` of ZooKeeper 3.9 (SnapshotCommand): makes the server write a snapshot,
  * and sends the file. With `?streaming=false`, it answers only with its zxid and size.
  */
-import { createReadStream, statSync } from "node:fs";
-import { basename, join } from "node:path";
+import { createReadStream } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { ZERO_ZXID } from "../../../spec/vocabulary.ts";
 import type { OperatedServer, ServerView } from "../../server/admin/view.ts";
-import { snapshotName } from "../../server/persistence/file-names.ts";
+import { type SnapshotFile, snapshotsOf } from "../../server/persistence/file-names.ts";
+import { listFiles } from "../disk/directory-listing.ts";
 import { commandFailure, methodNotAllowed, NOT_SERVING } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 
@@ -50,9 +50,10 @@ export function snapshotRoute({
       const error = await takeSnapshot(view, order);
       if (error !== null) return failure(500, error);
 
-      const zxid = view.host.lastSnapshot()?.zxid ?? ZERO_ZXID;
-      const file = join(directory, snapshotName(zxid, view.config.snapshotCompression));
-      return snapshotAnswer(zxid, file, {
+      const [newest] = snapshotsOf(await listFiles(directory));
+      if (newest === undefined) return failure(500, `The snapshot was removed from ${directory}`);
+
+      return snapshotAnswer(newest, directory, {
         streaming: url.searchParams.get("streaming") !== "false",
       });
     } finally {
@@ -85,11 +86,10 @@ async function takeSnapshot(view: ServerView, order: () => void): Promise<string
 }
 
 function snapshotAnswer(
-  zxid: number,
-  path: string,
+  { name, zxid, size }: SnapshotFile,
+  directory: string,
   { streaming }: { streaming: boolean },
 ): HttpAnswer {
-  const { size } = statSync(path);
   const headers = { last_zxid: `0x${zxid.toString(16)}`, snapshot_size: String(size) };
   if (!streaming) {
     return {
@@ -101,7 +101,7 @@ function snapshotAnswer(
   const download = {
     "content-type": "application/octet-stream",
     "content-length": String(size),
-    "content-disposition": `attachment; filename="${basename(path)}"`,
+    "content-disposition": `attachment; filename="${name}"`,
   };
-  return { headers: { ...headers, ...download }, body: createReadStream(path) };
+  return { headers: { ...headers, ...download }, body: createReadStream(join(directory, name)) };
 }

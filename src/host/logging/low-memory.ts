@@ -5,6 +5,7 @@
 import type { Logger } from "../../common/io/environment.ts";
 import { isScarce, type MemoryUse } from "../../common/memory-use.ts";
 import type { ServerView } from "../../server/admin/view.ts";
+import { monitorEvery } from "./monitoring-failure.ts";
 
 const CHECK_INTERVAL_MS = 5000;
 const CHECKS_PER_WARNING = 12;
@@ -47,8 +48,7 @@ export function warnOfLowMemory(view: ServerView, logger: Logger): () => void {
     ),
   ];
 
-  const timer = setInterval(() => {
+  return monitorEvery(CHECK_INTERVAL_MS, logger, () => {
     for (const check of checks) check();
-  }, CHECK_INTERVAL_MS).unref();
-  return () => clearInterval(timer);
+  });
 }

@@ -5,6 +5,7 @@
 import type { Logger } from "../../common/io/environment.ts";
 import { healthOf } from "../../server/admin/health.ts";
 import type { ServerView } from "../../server/admin/view.ts";
+import { monitorEvery } from "./monitoring-failure.ts";
 
 const CHECK_INTERVAL_MS = 10_000;
 const CHECKS_PER_WARNING = 6;
@@ -18,13 +19,11 @@ const CHECKS_BEFORE_WARNING = 2;
  */
 export function warnWhileNotServing(view: ServerView, logger: Logger): () => void {
   let failedChecks = 0;
-  const timer = setInterval(() => {
+  return monitorEvery(CHECK_INTERVAL_MS, logger, () => {
     const { ok, why } = healthOf(view).ready;
     failedChecks = ok ? 0 : failedChecks + 1;
     if (failedChecks % CHECKS_PER_WARNING === CHECKS_BEFORE_WARNING) {
       logger({ level: "warn", message: "this server does not serve clients", data: { why } });
     }
-  }, CHECK_INTERVAL_MS).unref();
-
-  return () => clearInterval(timer);
+  });
 }

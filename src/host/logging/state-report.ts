@@ -1,4 +1,5 @@
 /** What a server logs for `kill -3`, where Java would print the stacks of its threads. */
+import { getHeapStatistics } from "node:v8";
 import { formatZxid } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { healthOf } from "../../server/admin/health.ts";
@@ -7,7 +8,6 @@ import type { ServerView } from "../../server/admin/view.ts";
 /** Tells what the server does and what it waits for. It contains no data of clients. */
 export function stateReport(view: ServerView): LogMessage {
   const { ok, why } = healthOf(view).ready;
-  const { rss, heapUsed } = process.memoryUsage();
 
   return {
     level: "info",
@@ -21,8 +21,8 @@ export function stateReport(view: ServerView): LogMessage {
       sessions: view.sessions.count(),
       connections: view.connectionCount(),
       outstanding: view.counters.outstanding,
-      residentBytes: rss,
-      heapBytes: heapUsed,
+      residentBytes: view.host.memory().usedBytes,
+      heapBytes: getHeapStatistics().used_heap_size,
       troubles: view.troubles(),
       charts: [...view.charts()].map(({ name, state }) => `${name}: ${state}`),
     },

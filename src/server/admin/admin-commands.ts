@@ -20,6 +20,11 @@ export const ADMIN_COMMAND_NAMES: readonly string[] = COMMANDS.flatMap(({ names 
   names.slice(0, 1),
 ).sort();
 
+/** Whether the data directories should be listed before this command is answered. */
+export function showsFiles(name: string): boolean {
+  return BY_NAME.get(name)?.showsFilesIn.includes("json") ?? false;
+}
+
 /**
  * Runs a command, and returns its JSON answer in short pieces. Errors are answers too: the member
  * `error` has the message, and is null otherwise.

@@ -8,7 +8,8 @@
  *     const dirs = query({
  *       names: ["dirs"],
  *       word: "dirs",
- *       run: ({ host }) => host.dataDirSize(),
+ *       showsFilesIn: ["text", "json"],
+ *       run: ({ host }) => host.dataFiles().dataDirBytes,
  *       text: (bytes) => `datadir_size: ${bytes}\n`,
  *       json: (bytes) => ({ datadir_size: bytes }),
  *     });
@@ -26,6 +27,8 @@ export type Arguments = (name: string) => string | undefined;
 export class CommandError extends Error {
   override readonly name = "CommandError";
 }
+
+type Format = "text" | "json";
 
 /** The names and output formats of a command whose record has the type R. */
 interface Renderings<R> {
@@ -52,6 +55,9 @@ interface Renderings<R> {
    * election: only the four-letter word, or both. By default neither is.
    */
   readonly whileNotServing?: "words" | "all";
+
+  /** The formats that show something of `host.dataFiles()`. Only these wait for a new listing. */
+  readonly showsFilesIn?: readonly Format[];
 }
 
 /** The definition of a command that only reads. */
@@ -69,6 +75,7 @@ export interface Command {
   readonly names: readonly string[];
   readonly word: string | null;
   readonly whileNotServing: "words" | "all" | null;
+  readonly showsFilesIn: readonly Format[];
   readonly text: (server: OperatedServer, args: Arguments) => string | Iterable<string>;
   readonly json: (server: OperatedServer, args: Arguments) => JsonObject;
 }
@@ -94,6 +101,7 @@ function bindFormats<R>(
     names,
     word: word ?? null,
     whileNotServing: whileNotServing ?? null,
+    showsFilesIn: renderings.showsFilesIn ?? [],
     text: (server, args) => text(run(server, args)),
     json: (server, args) => json(run(server, args)),
   };

@@ -7,6 +7,7 @@
  * `4lw.commands.whitelist` are executed. The commands themselves are defined in commands/.
  */
 import type { Buffer } from "node:buffer";
+import type { WordText } from "../requests/connection/word-answers.ts";
 import type { Arguments, Command } from "./command.ts";
 import { COMMANDS } from "./commands/index.ts";
 import type { OperatedServer } from "./view.ts";
@@ -49,7 +50,7 @@ export class FourLetterWords {
    * @param rest the bytes after them
    * @returns null if the bytes are not a known word, and so must be the length of a frame
    */
-  pieces(word: string, rest: Buffer): Iterable<string> | null {
+  pieces(word: string, rest: Buffer): WordText | null {
     if (word === TELNET_CLOSE) return [];
 
     const command = WORDS.get(word);
@@ -63,13 +64,21 @@ export class FourLetterWords {
     return this.#run(command, argumentsIn(rest));
   }
 
-  /** Like `pieces`, but returns the whole answer at once. */
+  /** Like `pieces`, but returns the whole answer at once. The host must be a simulated one. */
   answer(word: string, rest: Buffer): string | null {
     const pieces = this.pieces(word, rest);
     return pieces === null ? null : [...pieces].join("");
   }
 
-  *#run(command: Command, args: Arguments): Generator<string> {
+  *#run(command: Command, args: Arguments): WordText {
+    if (command.showsFilesIn.includes("text")) {
+      let isListed = false;
+      this.#server.view.host.listDataFiles(() => {
+        isListed = true;
+      });
+      while (!isListed) yield null;
+    }
+
     const isRefused = command.whileNotServing === null && this.#server.view.mode() === null;
     const text = isRefused ? NOT_SERVING : command.text(this.#server, args);
     yield* typeof text === "string" ? [text] : text;

@@ -316,17 +316,32 @@ export interface HostFacts {
   /** The keys and values that `envi` prints after the version. */
   environment(): Iterable<readonly [string, string]>;
 
-  /** The latest snapshot on disk; null if there is none. */
-  lastSnapshot(): { readonly zxid: Zxid; readonly takenAtMs: number } | null;
+  /**
+   * Has the data directories listed in the background. `done` is called when `dataFiles` is up to
+   * date, or when the host has given up waiting for that. The end of a turn follows.
+   */
+  listDataFiles(done: () => void): void;
 
-  /** Total size of the files in `version-2` below dataDir and dataLogDir, in bytes. */
-  dataDirSize(): number;
-  logDirSize(): number;
+  /** What the last complete listing has found. */
+  dataFiles(): DataFiles;
 
   /** Numbers of file descriptors; -1 if the platform does not provide them. */
   openFileDescriptors(): number;
   maxFileDescriptors(): number;
 
-  /** The resident memory of the process, and what the machine or the container allows it. */
+  /**
+   * The resident memory of the process (-1 if it cannot be read), and what the machine or the
+   * container allows it.
+   */
   memory(): MemoryUse;
+}
+
+/** What monitoring commands show of the files in `version-2` below dataDir and dataLogDir. */
+export interface DataFiles {
+  /** The total size of the files; -1 if it is not known. */
+  readonly dataDirBytes: number;
+  readonly logDirBytes: number;
+
+  /** null if none is known. */
+  readonly lastSnapshot: { readonly zxid: Zxid; readonly takenAtMs: number } | null;
 }

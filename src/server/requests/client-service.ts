@@ -54,6 +54,7 @@ import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
 import { SHORTEST_PAUSE_MS } from "./connection/pauses.ts";
 import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-opening.ts";
+import type { WordText } from "./connection/word-answers.ts";
 import { KeeperFeatures } from "./keeper/features.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
@@ -66,7 +67,7 @@ export interface ClientServiceOptions extends RequestsOptions {
   readonly cryptography: Cryptography;
 
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
-  readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
+  readonly fourLetterWord: (word: string, rest: Buffer) => WordText | null;
 }
 
 /** Id of a timer whose only purpose is to cause another turn. */

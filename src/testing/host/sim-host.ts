@@ -72,9 +72,8 @@ export interface SimHostOptions {
 /** What monitoring commands learn about the machine: nothing. */
 const NO_FACTS: HostFacts = {
   environment: () => [],
-  lastSnapshot: () => null,
-  dataDirSize: () => 0,
-  logDirSize: () => 0,
+  listDataFiles: (done) => done(),
+  dataFiles: () => ({ dataDirBytes: 0, logDirBytes: 0, lastSnapshot: null }),
   openFileDescriptors: () => -1,
   maxFileDescriptors: () => -1,
   memory: () => ({ usedBytes: 0, limitBytes: 0 }),

@@ -24,6 +24,7 @@ type Setting = readonly [textKey: string, jsonKey: string | null, value: string 
 const conf = query({
   names: ["configuration", "conf", "config"],
   word: "conf",
+  showsFilesIn: ["text"],
   run: (view) => ({
     general: generalSettings(view),
     backlog: view.config.clientPortListenBacklog,
@@ -49,9 +50,9 @@ function generalSettings(view: ServerView): Setting[] {
     ["clientPort", "client_port", clientAddress()?.port ?? -1],
     ["secureClientPort", null, secureClientAddress()?.port ?? -1],
     ["dataDir", "data_dir", `${config.dataDir}/version-2`],
-    ["dataDirSize", null, host.dataDirSize()],
+    ["dataDirSize", null, host.dataFiles().dataDirBytes],
     ["dataLogDir", "data_log_dir", `${config.dataLogDir}/version-2`],
-    ["dataLogSize", null, host.logDirSize()],
+    ["dataLogSize", null, host.dataFiles().logDirBytes],
     ["tickTime", "tick_time", config.tickTimeMs],
     ["maxClientCnxns", "max_client_cnxns", config.maxClientCnxns],
     ["minSessionTimeout", "min_session_timeout", config.minSessionTimeoutMs],
@@ -128,7 +129,8 @@ const sysp = query({
 const dirs = query({
   names: ["dirs"],
   word: "dirs",
-  run: ({ host }) => ({ dataDirBytes: host.dataDirSize(), logDirBytes: host.logDirSize() }),
+  showsFilesIn: ["text", "json"],
+  run: ({ host }) => host.dataFiles(),
   text: ({ dataDirBytes, logDirBytes }) =>
     `datadir_size: ${dataDirBytes}\nlogdir_size: ${logDirBytes}\n`,
   json: ({ dataDirBytes, logDirBytes }) => ({
@@ -140,7 +142,8 @@ const dirs = query({
 /** The latest snapshot: its zxid in hex without 0x, and its time in seconds since 1970. */
 const lsnp = query({
   names: ["last_snapshot", "lsnp"],
-  run: ({ host }) => host.lastSnapshot(),
+  showsFilesIn: ["json"],
+  run: ({ host }) => host.dataFiles().lastSnapshot,
   json: (snapshot) =>
     snapshot === null
       ? { zxid: "-1", timestamp: -1 }

@@ -67,8 +67,8 @@ function statistics(view: ServerView): Statistics {
     responseBytes: counters.responseSize,
     proposalBytes: mode === "leader" ? counters.proposalSize : null,
     slowFsyncs: counters.slowFsyncs,
-    dataDirBytes: host.dataDirSize(),
-    logDirBytes: host.logDirSize(),
+    dataDirBytes: host.dataFiles().dataDirBytes,
+    logDirBytes: host.dataFiles().logDirBytes,
     uptimeMs: Math.trunc(view.monotonicMs() - counters.startedAtMs),
     authFailed: counters.authFailed,
   };
@@ -138,6 +138,7 @@ function sizesJson({ last, min, max }: ReadonlyCounters<SizeRange>): JsonObject 
 const srvr = query({
   names: ["server_stats", "srvr"],
   word: "srvr",
+  showsFilesIn: ["json"],
   run: statistics,
   text: (record) => statisticsText(record, []),
   json: statisticsJson,
@@ -147,6 +148,7 @@ const srvr = query({
 const stat = query({
   names: ["stats", "stat"],
   word: "stat",
+  showsFilesIn: ["json"],
   run: (view) => ({ server: statistics(view), connections: view.connections() }),
   text: ({ server, connections }) =>
     statisticsText(server, connectionLines("Clients:\n", connections, briefConnectionLine)),

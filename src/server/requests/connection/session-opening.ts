@@ -36,7 +36,7 @@ import {
 } from "./handshake.ts";
 import type { Leases } from "./leases.ts";
 import type { OrphanedWrites } from "./orphaned-writes.ts";
-import { WordAnswers } from "./word-answers.ts";
+import { WordAnswers, type WordText } from "./word-answers.ts";
 import type { WriteAccess } from "./write-access.ts";
 
 /**
@@ -70,7 +70,7 @@ export interface SessionOpeningOptions extends ServingOptions {
   readonly confirmBeforeMove: (connection: ClientConnection) => void;
 
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
-  readonly fourLetterWord: (word: string, rest: Buffer) => Iterable<string> | null;
+  readonly fourLetterWord: (word: string, rest: Buffer) => WordText | null;
 }
 
 /** One object handles all connections of a server that have no established session yet. */
@@ -119,7 +119,7 @@ export class SessionOpening {
     this.#newClientsWait = newClientsWait;
 
     this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
-    this.words = new WordAnswers(connections, options.stopwatch);
+    this.words = new WordAnswers(connections, options);
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 
@@ -294,7 +294,7 @@ export class SessionOpening {
   }
 
   /** null if the bytes do not begin with a four-letter word that this server knows. */
-  #answerToWord(bytes: Buffer): Iterable<string> | null {
+  #answerToWord(bytes: Buffer): WordText | null {
     if (!startsWithWord(bytes)) return null;
 
     const word = bytes.toString("latin1", 0, WORD_BYTES);

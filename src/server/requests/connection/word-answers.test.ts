@@ -1,9 +1,9 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { ServerCounters } from "../../../common/telemetry/counters.ts";
 import { ClientConnection } from "./client-connection.ts";
 import { Connections } from "./connections.ts";
-import { WordAnswers } from "./word-answers.ts";
+import { WordAnswers, type WordText } from "./word-answers.ts";
 
 const SLICE = "x".repeat(65_536);
 const CLOCK = { monotonicMs: () => 0, wallMs: () => 0 };
@@ -12,9 +12,10 @@ const ignore = (): void => {};
 /** @param stopwatch by default, a turn has time for everything */
 function answering(stopwatch = () => 0) {
   const connections = new Connections(new ServerCounters(0), ignore, 10_000, ignore);
-  const words = new WordAnswers(connections, stopwatch);
+  const logger = vi.fn();
+  const words = new WordAnswers(connections, { stopwatch, logger });
 
-  const ask = (socket: number, text: Iterable<string>): ClientConnection => {
+  const ask = (socket: number, text: WordText): ClientConnection => {
     const connection = new ClientConnection(
       socket,
       { host: "h", port: 1 },
@@ -40,7 +41,7 @@ function answering(stopwatch = () => 0) {
     ];
   };
 
-  return { connections, ask, turn };
+  return { connections, logger, ask, turn };
 }
 
 test("a short answer is sent in the turn of its word", () => {
@@ -91,4 +92,24 @@ test("the listing for a lost connection is closed", () => {
   connections.step(connection, "LOST");
   expect(turn()).toEqual([]);
   expect(text.next().done).toBe(true);
+});
+
+test("an answer that waits for the host asks for no turn, and holds up no other answer", () => {
+  const { ask, turn } = answering();
+  ask(1, [null, null, "late"]);
+  ask(3, ["imok"]);
+  expect(turn()).toEqual(["pause 1", "pause 3", "write 3", "close 3"]);
+  expect(turn()).toEqual(["write 1", "close 1"]);
+});
+
+test("an exception ends its answer, and is logged", () => {
+  const { logger, ask, turn } = answering();
+  function* broken() {
+    yield "zk_version";
+    throw new Error("a broken gauge");
+  }
+  ask(1, broken());
+
+  expect(turn()).toEqual(["pause 1", "write 1", "close 1"]);
+  expect(logger.mock.lastCall?.[0].data.error).toContain("a broken gauge");
 });

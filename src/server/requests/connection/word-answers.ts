@@ -4,31 +4,52 @@
  * are created in parts, for a few milliseconds of each turn. A connection gets its next part only
  * when it has accepted the earlier ones.
  */
+
+import { stackOf } from "../../../common/errors.ts";
+import type { Logger } from "../../../common/io/environment.ts";
 import { threshold } from "../../../common/threshold.ts";
-import { CLIENT_SLICE_MS, type Stopwatch, TimeSlice } from "../../../common/time-slice.ts";
+import { CLIENT_SLICE_MS, TimeSlice } from "../../../common/time-slice.ts";
+import type { ServingOptions } from "../base/serving-options.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { awaitsFirstFrame } from "./connection-table.ts";
 import type { Connections } from "./connections.ts";
 
 const PART_CHARACTERS = threshold("word slice", 65_536, 200);
 
+const FAILED = "The command has failed. The server's log says why.\n";
+
+/**
+ * The answer to a word, in short pieces that are computed while they are read. A piece that is null
+ * means that the answer waits for the host, which causes a turn when it is ready.
+ */
+export type WordText = Iterable<string | null>;
+type Pieces = Iterator<string | null>;
+
+/** What follows a part of an answer: nothing, more text, or a wait for the host. */
+type Rest = "nothing" | "text" | "wait";
+
 export class WordAnswers {
   readonly #connections: Connections;
+  readonly #logger: Logger;
   readonly #slice: TimeSlice;
 
   /**
    * The rest of each unfinished answer, which is computed as it is read. The answer that has waited
    * longest is first.
    */
-  readonly #answers = new Map<ClientConnection, Iterator<string>>();
+  readonly #answers = new Map<ClientConnection, Pieces>();
 
-  constructor(connections: Connections, stopwatch: Stopwatch) {
+  constructor(
+    connections: Connections,
+    { stopwatch, logger }: Pick<ServingOptions, "stopwatch" | "logger">,
+  ) {
+    this.#logger = logger;
     this.#connections = connections;
     this.#slice = new TimeSlice(stopwatch, CLIENT_SLICE_MS);
   }
 
   /** Starts an answer: at once if no other is in progress, otherwise when its turn comes. */
-  add(connection: ClientConnection, text: Iterable<string>): void {
+  add(connection: ClientConnection, text: WordText): void {
     // Tools like nc end their side after the word, and the answer may take several turns. The
     // socket stays open for as long as that end is not read.
     this.#connections.setReceiving(connection, { isReceiving: false });
@@ -62,7 +83,7 @@ export class WordAnswers {
         connection.lastActiveMs = nowMs;
 
         const mustWait = connection.unflushedBytes > 0 || this.#slice.isOver();
-        if (mustWait || this.#writePart(connection, pieces) === "more") needsTurn = true;
+        if (mustWait || this.#writePart(connection, pieces) === "text") needsTurn = true;
       }
     }
 
@@ -70,23 +91,36 @@ export class WordAnswers {
     return needsTurn;
   }
 
-  #writePart(connection: ClientConnection, pieces: Iterator<string>): "more" | "done" {
-    let part = "";
-    while (part.length < PART_CHARACTERS.value) {
-      const piece = pieces.next();
-      if (piece.done === true) break;
-      part += piece.value;
-    }
+  #writePart(connection: ClientConnection, pieces: Pieces): Rest {
+    const { part, rest } = this.#nextPart(pieces);
     connection.output().raw(Buffer.from(part));
 
+    // An unfinished answer goes to the end of the line.
     this.#answers.delete(connection);
-    if (part.length < PART_CHARACTERS.value) {
+    if (rest === "nothing") {
       this.#connections.step(connection, "WORD_ANSWERED");
-      return "done";
+    } else {
+      this.#answers.set(connection, pieces);
     }
 
-    // An unfinished answer goes to the end of the line.
-    this.#answers.set(connection, pieces);
-    return "more";
+    return rest;
+  }
+
+  #nextPart(pieces: Pieces): { readonly part: string; readonly rest: Rest } {
+    let part = "";
+    try {
+      while (part.length < PART_CHARACTERS.value) {
+        const { done, value } = pieces.next();
+        if (done === true) return { part, rest: "nothing" };
+        if (value === null) return { part, rest: "wait" };
+        part += value;
+      }
+      return { part, rest: "text" };
+    } catch (error) {
+      // A word changes neither the tree nor the log, so the server can go on without its answer.
+      const message = "A four-letter word could not be answered.";
+      this.#logger({ level: "error", message, data: { error: stackOf(error) } });
+      return { part: part + FAILED, rest: "nothing" };
+    }
   }
 }
