@@ -4,7 +4,6 @@
  *
  * None of them throws, and none waits for a disk. What they read on request is in /proc.
  */
-import { readdirSync, readFileSync } from "node:fs";
 import {
   arch,
   freemem,
@@ -20,6 +19,7 @@ import { dirname } from "node:path";
 import type { HostFacts } from "../server/admin/view.ts";
 import { DataFilesListing } from "./disk/data-files.ts";
 import type { DiskDirs } from "./disk/disk.ts";
+import { countInProc, maxFileDescriptors, readOr, residentBytes } from "./process-figures.ts";
 
 /** @param askForTurn lets the server go on with an answer that has waited for a listing */
 export function hostFacts(dirs: DiskDirs, askForTurn: () => void): HostFacts {
@@ -36,11 +36,6 @@ export function hostFacts(dirs: DiskDirs, askForTurn: () => void): HostFacts {
     maxFileDescriptors,
     memory: () => ({ usedBytes: residentBytes(), limitBytes: memoryLimitBytes() }),
   };
-}
-
-/** The resident memory of this process; -1 if it cannot be read. */
-export function residentBytes(): number {
-  return readOr(-1, process.memoryUsage.rss);
 }
 
 /** The memory of the machine, or the limit of the process's cgroup if that is lower. */
@@ -90,24 +85,4 @@ function memoryEnvironment(): [string, string][] {
 /** In a container, the user id may have no name. */
 function userName(): string {
   return readOr(String(process.getuid?.() ?? "unknown"), () => userInfo().username);
-}
-
-/** The number of this process's descriptors or threads; -1 if it is unknown. */
-export function countInProc(directory: "fd" | "task"): number {
-  return readOr(-1, () => readdirSync(`/proc/self/${directory}`).length);
-}
-
-/** The limit on open files; -1 if it is unknown. */
-export function maxFileDescriptors(): number {
-  const limits = readOr("", () => readFileSync("/proc/self/limits", "utf8"));
-  return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1);
-}
-
-/** Any system call can fail, for example for lack of descriptors. And only Linux has /proc. */
-function readOr<T>(unknown: T, read: () => T): T {
-  try {
-    return read();
-  } catch {
-    return unknown;
-  }
 }

@@ -30,7 +30,7 @@ import { diskDirs, NodeDisk } from "./disk/disk.ts";
 import { LineFile } from "./disk/line-file.ts";
 import { replaceTree } from "./disk/replace-tree.ts";
 import { cryptography, environment } from "./environment.ts";
-import { hostFacts, maxFileDescriptors } from "./host-facts.ts";
+import { hostFacts } from "./host-facts.ts";
 import { openHttpServices } from "./http/http-services.ts";
 import { type AuditLog, openAuditLog } from "./logging/audit-log.ts";
 import { warnOfLowMemory } from "./logging/low-memory.ts";
@@ -39,6 +39,7 @@ import { warnWhileNotServing } from "./logging/not-serving.ts";
 import { logPauses } from "./logging/pauses.ts";
 import { stateReport } from "./logging/state-report.ts";
 import { setLongTimeout } from "./long-timeout.ts";
+import { descriptorBudget } from "./net/descriptor-budget.ts";
 import { LateHeartbeats } from "./net/late-heartbeats.ts";
 import { Sockets } from "./net/sockets.ts";
 import { ACCEPT_SLICE_MS } from "./net/transport.ts";
@@ -276,6 +277,7 @@ class ServerHost {
       stopwatch: environment.monotonicMs,
       cryptography,
       host: hostFacts(dirs, this.#askForTurn),
+      maxSessions: () => descriptorBudget.maxSessions,
       lostLog,
       filesRewritten: () => rewriteSmallFiles(config, logger),
       ...(audit === null ? {} : { audited: (event) => audit.add(event) }),
@@ -298,7 +300,8 @@ class ServerHost {
         this.#server.trace.sink,
       ),
       clientBacklog: config.clientPortListenBacklog,
-      maxFileDescriptors: maxFileDescriptors(),
+      anonymousBytes: config.clientMemoryBytes,
+      isIdentified: (socket) => this.#server.isIdentified(socket),
       peerHosts: () => this.#server.view.members().map(({ host }) => host),
       bindRetries: config.electionPortBindRetry,
       lateHeartbeats: this.#lateHeartbeats,

@@ -53,7 +53,6 @@ export function transportsFor(
       accepts,
       connects: "plain",
       acceptedHosts: clientTls.clientHostnameVerification === true ? () => [] : null,
-      memoryBytes: config.clientMemoryBytes,
       logger,
       portName,
     });
@@ -78,7 +77,6 @@ export function transportsFor(
       accepts: portUnification ? "both" : "tls",
       connects: sslQuorum ? "tls" : "plain",
       acceptedHosts: verifiesHost ? memberHosts : null,
-      memoryBytes: config.clientMemoryBytes,
       logger,
       portName: "ports for servers",
     });

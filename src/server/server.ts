@@ -56,6 +56,9 @@ export interface ServerOptions {
   /** Facts about the process and its machine, for monitoring commands. */
   readonly host: HostFacts;
 
+  /** For how many connections with a session the host has descriptors. By default, for all. */
+  readonly maxSessions?: () => number;
+
   /** Set if the host has found that this server's log is missing. */
   readonly lostLog?: LostLog | undefined;
 
@@ -186,6 +189,7 @@ export class Server implements OperatedServer {
       config,
       counters: this.counters,
       audit: this.#audit,
+      maxSessions: options.maxSessions,
       fourLetterWord: (word, rest) => {
         words ??= new FourLetterWords(this);
         return words.pieces(word, rest);
@@ -333,6 +337,14 @@ export class Server implements OperatedServer {
       case "STOP":
         return this.transfer.stop();
     }
+  }
+
+  /**
+   * Whether the peer of an accepted socket has asked for a session, or has named itself as a
+   * server. A host that lacks descriptors closes only other sockets.
+   */
+  isIdentified(socket: SocketId): boolean {
+    return this.service.hasSession(socket) || this.member.knowsPeerOf(socket);
   }
 
   #start(): void {

@@ -195,7 +195,6 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     connects: "tls",
     acceptedHosts: null,
     logger: () => {},
-    memoryBytes: 2 ** 25,
     portName: "",
   });
 

@@ -188,7 +188,7 @@ username="bob" password="secret"; };`,
       connectPlain({ host: "127.0.0.1", port: securePort }),
     );
     for (const socket of silent) socket.on("error", () => {}).write(hello);
-    await logged("1000 newer connections are waiting for their TLS handshake");
+    await logged("1000 newer connections have come");
     expect((await ask(securePort, client("ann"))).answer).toBe("imok");
     for (const socket of silent) socket.destroy();
   });

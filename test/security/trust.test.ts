@@ -139,6 +139,7 @@ function openAdminServer(settings: Settings): Promise<number> {
   const https = { context, required: true, needsCertificate: true };
   const site = { names: [], origins: [], allowsOtherNames: true };
   const service = new HttpService({
+    budget: { name: "test", maxAnonymous: 64, logger: () => {} },
     host: HOST,
     port: 0,
     idleTimeoutMs: 5000,

@@ -62,6 +62,7 @@ async function opened(
 ): Promise<{ port: number; failures: unknown[]; url: (path: string) => string }> {
   const failures: unknown[] = [];
   const service = new HttpService({
+    budget: { name: "test", maxAnonymous: 64, logger: () => {} },
     host: "127.0.0.1",
     port: 0,
     // Longer than a test may take, so it is never the reason why a connection ends.
@@ -109,6 +110,7 @@ test.each([
 test("a client whose WebSocket was refused is disconnected", async () => {
   const config = { ...DEFAULTS, adminClients: "none" } as const;
   const service = new HttpService({
+    budget: { name: "test", maxAnonymous: 64, logger: () => {} },
     host: "127.0.0.1",
     port: 0,
     idleTimeoutMs: 200,

@@ -13,6 +13,7 @@ import { createServer, type Socket } from "node:net";
 import { performance } from "node:perf_hooks";
 import { type Duplex, pipeline, Readable } from "node:stream";
 import type { Server as TlsServer } from "node:tls";
+import { type BudgetedPort, descriptorBudget } from "../net/descriptor-budget.ts";
 import { Listener } from "../net/listener.ts";
 import type { LiveContext } from "../tls/live-context.ts";
 import { certificateRefusal } from "../tls/peer-certificate.ts";
@@ -85,6 +86,8 @@ export interface HttpServiceOptions {
   readonly idleTimeoutMs: number;
   /** Time limit in ms for a request's headers. */
   readonly requestMs?: number;
+  /** Until its caller is trusted, a connection is anonymous, and a newer one may displace it. */
+  readonly budget: BudgetedPort;
   readonly routes: readonly HttpRoute[];
   /** Decides which web pages may make a browser use this port. */
   readonly site: Site;
@@ -97,12 +100,6 @@ export interface HttpServiceOptions {
   /** Called when a handler has thrown, which is a defect but must not stop the server. */
   readonly failed: (error: unknown) => void;
 }
-
-/**
- * At this limit, a new connection closes the oldest one, so that idle connections cannot block
- * probes.
- */
-const MAX_CONNECTIONS = 64;
 
 /**
  * A head is parsed at once, not in slices, and thousands of short lines would take milliseconds.
@@ -132,8 +129,8 @@ export class HttpService {
   readonly #pacer = new Pacer();
 
   /**
-   * Connections that are not trusted, by `keyOf`, in the order of their arrival. `deadline` closes
-   * one whose request does not arrive in time.
+   * Connections that are not trusted, by `keyOf`. `deadline` closes one whose request does not
+   * arrive in time.
    */
   readonly #untrusted = new Map<
     string,
@@ -156,9 +153,7 @@ export class HttpService {
       createServer: () =>
         createServer({ noDelay: true, allowHalfOpen: true }, (socket) => this.#accept(socket)),
       skipped: (address, error) => options.skipped?.(address, error),
-      // Accepting a connection can fail if there are no file descriptors left; only that connection
-      // is lost.
-      failed: options.failed,
+      budget: options.budget,
     });
   }
 
@@ -177,7 +172,6 @@ export class HttpService {
   }
 
   #accept(socket: Socket): void {
-    this.#makeRoom();
     this.#track(socket);
 
     const { https } = this.#options;
@@ -185,15 +179,6 @@ export class HttpService {
       this.#speakHttp(socket);
     } else {
       this.#detectTls(socket, https);
-    }
-  }
-
-  /** Closes the oldest untrusted connections until another one fits. */
-  #makeRoom(): void {
-    for (const [key, { tcp }] of this.#untrusted) {
-      if (this.#untrusted.size < MAX_CONNECTIONS) break;
-      this.#untrusted.delete(key);
-      tcp.destroy();
     }
   }
 
@@ -413,6 +398,7 @@ export class HttpService {
 
   #trust(connection: HttpConnection, route: HttpRoute): void {
     const { tcp } = connection;
+    descriptorBudget.identifyBy(connection.socket, () => true);
     this.#untrusted.delete(keyOf(tcp));
     if (route.outlivesServer === true) {
       tcp.setTimeout(0);

@@ -47,6 +47,9 @@ export interface HttpActions {
   readonly audit: (event: AuditEvent) => void;
 }
 
+/** Roughly the most memory that a connection takes: TLS, a request, and a part of the answer. */
+const CONNECTION_BYTES = 256 * 1024;
+
 /** One HTTP port. */
 interface ServiceSettings {
   /** Names the port in the log. */
@@ -87,7 +90,7 @@ export function openHttpServices(
     throw error;
   }
 
-  const services = wanted.map((service) => open(service, config.adminIdleTimeoutMs, logger));
+  const services = wanted.map((service) => open(service, config, logger));
   return () => {
     for (const service of services) service.close();
     closeContexts();
@@ -205,7 +208,7 @@ function metricsServices(
 /** Begins to listen, and logs the outcome when it is known. */
 function open(
   { name, portKey, host, port, routes, site, https, upgrade }: ServiceSettings,
-  idleTimeoutMs: number,
+  config: ServerConfig,
   logger: Logger,
 ): HttpService {
   const failed = (error: unknown): void => {
@@ -219,7 +222,8 @@ function open(
   const service = new HttpService({
     host,
     port,
-    idleTimeoutMs,
+    idleTimeoutMs: config.adminIdleTimeoutMs,
+    budget: { name, maxAnonymous: Math.ceil(config.clientMemoryBytes / CONNECTION_BYTES), logger },
     routes,
     site,
     https,

@@ -9,7 +9,7 @@ import { MinMaxSum } from "../../common/telemetry/series.ts";
 import { exposition } from "../../server/admin/exposition.ts";
 import { exportedMetrics, gauge, type Metric } from "../../server/admin/metrics.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
-import { countInProc, residentBytes } from "../host-facts.ts";
+import { countInProc, residentBytes } from "../process-figures.ts";
 import type { HttpRoute } from "./http-service.ts";
 
 const CONTENT_TYPE = "text/plain; version=0.0.4; charset=utf-8";

@@ -9,7 +9,7 @@ import type { Logger } from "../../common/io/environment.ts";
 import { shorten } from "../../common/untrusted-text.ts";
 import type { ServerView } from "../../server/admin/view.ts";
 import { type AuditEvent, usersOf } from "../../server/requests/audit.ts";
-import { plainAddress } from "../net/sockets.ts";
+import { plainAddress } from "../net/transport.ts";
 import { clientRulesOf, foreignPageRefusal, missingTlsRefusal, type Site } from "./callers.ts";
 import { commandFailure } from "./command-answers.ts";
 import type { HttpRoute } from "./http-service.ts";

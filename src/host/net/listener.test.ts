@@ -43,7 +43,7 @@ function listenerFor(addresses: readonly string[], errors: Record<string, string
     port: 2181,
     createServer,
     skipped: (address) => skipped.push(address),
-    failed: () => {},
+    budget: { name: "test", maxAnonymous: 64, logger: () => {} },
   });
   return { listener, open, skipped };
 }

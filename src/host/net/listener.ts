@@ -4,6 +4,7 @@
  * with both kinds gets a listening socket for each.
  */
 import { type AddressInfo, isIP, type Server } from "node:net";
+import { type BudgetedPort, descriptorBudget } from "./descriptor-budget.ts";
 
 export interface ListenerOptions {
   /** A name or an address; null for all addresses of this machine. */
@@ -16,8 +17,8 @@ export interface ListenerOptions {
   readonly createServer: () => Server;
   /** Called if the port is open, but not at this other address of the name. */
   readonly skipped: (address: string, error: NodeJS.ErrnoException) => void;
-  /** Called for errors after the port has been opened. */
-  readonly failed: (error: NodeJS.ErrnoException) => void;
+  /** Each connection counts in the budget of descriptors, as one of this port. */
+  readonly budget: BudgetedPort;
 }
 
 /** The address belongs to another machine, or this machine has no IPv6. */
@@ -75,20 +76,27 @@ export class Listener {
   }
 
   #listen(host: string | null, port: number): Promise<number> {
-    const { backlog, createServer, failed } = this.#options;
+    const { backlog, createServer, budget } = this.#options;
+
+    // Only that connection is lost. The port stays open.
+    const acceptFailed = (error: Error): void => {
+      const message = `The ${budget.name} port could not accept a connection: ${error.message}`;
+      budget.logger({ level: "warn", message });
+    };
 
     return new Promise((resolve, reject) => {
       if (this.#isClosed) return;
 
       const server = createServer();
       this.#servers.push(server);
+      server.prependListener("connection", (socket) => descriptorBudget.accepted(socket, budget));
       server.on("error", reject).once("listening", () => {
         if (this.#isClosed) {
           server.close();
           return;
         }
 
-        server.off("error", reject).on("error", failed);
+        server.off("error", reject).on("error", acceptFailed);
         resolve((server.address() as AddressInfo).port);
       });
 

@@ -25,6 +25,8 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
     },
     clientBacklog: -1,
     bindRetries: 1,
+    anonymousBytes: 2 ** 25,
+    isIdentified: () => false,
   });
 
   onTestFinished(() => made.closeAll());

@@ -17,11 +17,18 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import type { Slab } from "../../common/io/slab.ts";
 import { setLongTimeout } from "../long-timeout.ts";
+import { type BudgetedPort, descriptorBudget } from "./descriptor-budget.ts";
 import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
 import { RecordWriter } from "./tls-records.ts";
-import { HANDSHAKE_BEGUN, type OnAccepted, type Transports } from "./transport.ts";
+import {
+  HANDSHAKE_BEGUN,
+  type OnAccepted,
+  plain,
+  plainAddress,
+  type Transports,
+} from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
 
@@ -47,8 +54,10 @@ export interface SocketsOptions {
    * (electionPortBindRetry); 0: unlimited.
    */
   readonly bindRetries: number;
-  /** How many files and sockets this process may have open; -1 or missing: not known. */
-  readonly maxFileDescriptors?: number;
+  /** The memory that the anonymous connections of each port may take (descriptor-budget.ts). */
+  readonly anonymousBytes: number;
+  /** Whether the peer of this connection has asked for a session, or named itself as a server. */
+  readonly isIdentified: (socket: SocketId) => boolean;
   /** The host names or addresses of the ensemble's current members. */
   peerHosts?(): readonly string[];
   /** Everything for an election socket passes through it. */
@@ -63,8 +72,8 @@ const BIND_RETRY_MS = 1000;
  */
 const MAX_BACKLOG = 65_535;
 
-/** File descriptors that clients cannot take, because a server that cannot open its log stops. */
-const RESERVED_DESCRIPTORS = 100;
+/** Roughly the memory that a TLS handshake takes, or the statechart for a server that connects. */
+const HANDSHAKE_BYTES = 32 * 1024;
 
 /** While its own host name does not lead to this machine, a server warns at every 30th attempt. */
 const ATTEMPTS_PER_WARNING = 30;
@@ -182,7 +191,7 @@ export class Sockets {
           `${host}: ${describe(error)}. It is open at the other one.`;
         logger({ level: "warn", message });
       },
-      failed,
+      budget: this.#budgetOf(port),
     });
 
     const earlier = this.#listeners.get(key);
@@ -194,6 +203,17 @@ export class Sockets {
       address.hasFailed = false;
       if (isWanted()) this.#listening(effect, listener);
     }, failed);
+  }
+
+  #budgetOf(port: ListenPort): BudgetedPort {
+    const { transports, anonymousBytes, logger } = this.#options;
+
+    // The server sees a plain client at once, and applies its own limits, such as maxClientCnxns.
+    const hasHandshake = port !== "client" || transports.client !== plain;
+    const maxAnonymous = hasHandshake
+      ? Math.ceil(anonymousBytes / HANDSHAKE_BYTES)
+      : Number.POSITIVE_INFINITY;
+    return { name: port, maxAnonymous, logger };
   }
 
   #createServer(port: ListenPort): Server {
@@ -300,6 +320,7 @@ export class Sockets {
     );
     socket.once("close", cancelTimer);
 
+    descriptorBudget.opened(socket);
     this.#adopt(id, socket, to);
   }
 
@@ -368,6 +389,7 @@ export class Sockets {
       return;
     }
 
+    descriptorBudget.finished(socket);
     socket.end();
     // Further data from the other side is ignored, but must be read; otherwise its FIN would not be
     // noticed.
@@ -450,16 +472,6 @@ export class Sockets {
   }
 
   #accept(port: ListenPort, socket: Socket, tls: TlsPeer | null): void {
-    const { maxFileDescriptors: limit = -1, logger } = this.#options;
-    if (isForClients(port) && limit > 0 && this.#sockets.size >= limit - RESERVED_DESCRIPTORS) {
-      const message =
-        `A client is refused, because this process may open only ${limit} files and sockets. ` +
-        "Raise that limit: ulimit -n, or LimitNOFILE in a unit of systemd.";
-      logger({ level: "warn", message });
-      socket.destroy();
-      return;
-    }
-
     // This server may never have connected to the peer that connects to it. It looks up all members
     // now, so that their addresses are cached if DNS fails later.
     if (port === "election") {
@@ -476,6 +488,7 @@ export class Sockets {
     const id = this.#nextAcceptedId;
     this.#nextAcceptedId += 2;
     this.#adopt(id, stream, port);
+    descriptorBudget.identifyBy(carrier, () => this.#options.isIdentified(id));
 
     const remote = {
       host: plainAddress(carrier.remoteAddress ?? ""),
@@ -544,12 +557,4 @@ function describe(error: NodeJS.ErrnoException): string {
  */
 function mayBeStaleName(host: string, { code = "" }: NodeJS.ErrnoException): boolean {
   return isIP(host) === 0 && ["ENOTFOUND", "EAI_AGAIN", "EADDRNOTAVAIL"].includes(code);
-}
-
-/**
- * IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`; ACLs and operators use
- * `1.2.3.4`.
- */
-export function plainAddress(address: string): string {
-  return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
 }

@@ -4,6 +4,7 @@
  * use, so that `Sockets` can treat all kinds alike.
  */
 import type { Server, Socket } from "node:net";
+import type { Duplex } from "node:stream";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { lookUpServer } from "./name-cache.ts";
 import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-receive-buffer.ts";
@@ -51,4 +52,17 @@ export const plain: Transport = {
 export interface Transports extends Readonly<Record<ListenPort, Transport>> {
   /** Stops watching the files of certificates. */
   close(): void;
+}
+
+/**
+ * IPv4 clients of a dual-stack listener appear as `::ffff:1.2.3.4`; ACLs and operators use
+ * `1.2.3.4`.
+ */
+export function plainAddress(address: string): string {
+  return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
+}
+
+/** The TCP socket below an accepted TLS socket. Any other stream is returned as it is. */
+export function tcpSocketOf<T extends Duplex>(socket: T): T | Socket {
+  return (socket as { _parent?: Socket | null })._parent ?? socket;
 }

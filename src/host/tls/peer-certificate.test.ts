@@ -37,7 +37,6 @@ test.skipIf(!openssl)(
       connects: "tls",
       acceptedHosts: null,
       logger,
-      memoryBytes: 2 ** 25,
       portName: "client port",
     });
 

@@ -29,7 +29,6 @@ test.skipIf(!openssl)(
       accepts: "both",
       connects: "tls",
       acceptedHosts: null,
-      memoryBytes: 2 ** 25,
       logger,
     } as const;
 
@@ -84,7 +83,6 @@ test.skipIf(!openssl)(
       accepts: "tls",
       connects: "tls",
       logger,
-      memoryBytes: 2 ** 25,
       portName: "port for servers",
     } as const;
 
@@ -124,7 +122,7 @@ test.skipIf(!openssl)(
   },
 );
 
-async function listeningServer({ memoryBytes }: { readonly memoryBytes: number }) {
+async function listeningServer() {
   const keyStoreLocation = new Authority(temporaryDirectory()).issue("server", "/CN=server");
   const settings = { ...DEFAULTS.quorumTls, keyStoreLocation, detectionTimeoutMs: 600_000 };
   const logger = () => {};
@@ -135,7 +133,6 @@ async function listeningServer({ memoryBytes }: { readonly memoryBytes: number }
     accepts: "both",
     connects: "tls",
     acceptedHosts: null,
-    memoryBytes,
     logger,
     portName: "port",
   });
@@ -152,31 +149,13 @@ async function listeningServer({ memoryBytes }: { readonly memoryBytes: number }
   return server;
 }
 
-test.skipIf(!openssl)(
-  "when the memory for handshakes is used up, the oldest is closed",
-  async () => {
-    const server = await listeningServer({ memoryBytes: 1 });
-
-    const dial = () => connect((server.address() as AddressInfo).port, "127.0.0.1").resume();
-    const older = dial();
-    await once(server, "connection");
-    const newer = dial();
-    onTestFinished(() => {
-      for (const socket of [older, newer]) socket.destroy();
-    });
-
-    await expect.poll(() => older.closed).toBe(true);
-    expect(newer.closed).toBe(false);
-  },
-);
-
 /** The order in which 50 clients that wait in the kernel's queue are answered. */
 async function orderOfHandshakes({ acceptMs }: { readonly acceptMs: number }): Promise<number[]> {
   let nowMs = 0;
   const clock = vi.spyOn(environment, "monotonicMs").mockImplementation(() => nowMs);
   onTestFinished(() => clock.mockRestore());
 
-  const server = await listeningServer({ memoryBytes: 2 ** 25 });
+  const server = await listeningServer();
   const { port } = server.address() as AddressInfo;
   server.on("connection", () => {
     nowMs += acceptMs;

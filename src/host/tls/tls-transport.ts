@@ -20,13 +20,11 @@ import {
   type OnAccepted,
   plain,
   type Transport,
+  tcpSocketOf,
 } from "../net/transport.ts";
 import { fitsNameOf, hostMismatch } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
 import { certificateRefusal } from "./peer-certificate.ts";
-
-/** The memory that an unfinished handshake takes, roughly. */
-const HANDSHAKE_BYTES = 32 * 1024;
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
@@ -53,11 +51,6 @@ export interface TlsTransportOptions {
    * is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
-  /**
-   * The memory for unfinished handshakes. When it is used up, the oldest is cancelled, so that
-   * silent clients cannot block the port.
-   */
-  readonly memoryBytes: number;
   readonly logger: Logger;
   /** Names the port in messages, such as "secureClientPort". */
   readonly portName: string;
@@ -293,13 +286,13 @@ class WaitingHellos {
 /** What the handshake has verified about an accepted client, or the reason for refusing it. */
 type Verdict = TlsPeer | string;
 
-/** Limits the number and duration of handshakes, and decides which clients are accepted. */
+/** Limits the duration of handshakes, and decides which clients are accepted. */
 class Handshakes {
   readonly #options: TlsTransportOptions;
   readonly #accepted: OnAccepted;
   readonly #onData: OnData;
 
-  /** The TCP sockets in a handshake, oldest first, each with the timer that cancels it. */
+  /** The TCP sockets in a handshake, each with the timer that cancels it. */
   readonly #pending = new Map<Socket, NodeJS.Timeout>();
 
   constructor(options: TlsTransportOptions, accepted: OnAccepted, onData: OnData) {
@@ -308,22 +301,8 @@ class Handshakes {
     this.#onData = onData;
   }
 
-  /**
-   * Starts or restarts the time limit of a connection, and cancels the oldest if there are many.
-   */
+  /** Starts or restarts the time limit of a connection. */
   begin(socket: Socket, limitMs = HANDSHAKE_TIMEOUT_MS): void {
-    const maxCount = Math.ceil(this.#options.memoryBytes / HANDSHAKE_BYTES);
-    if (this.#pending.size >= maxCount && !this.#pending.has(socket)) {
-      const [oldest] = this.#pending.keys();
-      if (oldest !== undefined) {
-        this.#refuse(
-          oldest,
-          `${maxCount} newer connections are waiting for their TLS handshake, and no more ` +
-            "fit into zoetrope.clientMemory, so this oldest one is closed",
-        );
-      }
-    }
-
     const tooLong = (): void => {
       const what =
         (socket as NewSocket).isUndecided === true
@@ -352,7 +331,7 @@ class Handshakes {
     tls.on("secureConnection", (socket) => this.#checkClient(socket));
     tls.on("tlsClientError", (error, socket) => {
       // The connection may have been refused and logged already.
-      const raw = rawSocket(socket);
+      const raw = tcpSocketOf(socket);
       if (!this.#pending.has(raw)) return;
 
       if ((error as NodeJS.ErrnoException).code === "ECONNRESET") {
@@ -399,7 +378,7 @@ class Handshakes {
 
   /** Hands the connection to the server, or closes it. */
   #finish(socket: TLSSocket, verdict: Verdict): void {
-    this.end(rawSocket(socket));
+    this.end(tcpSocketOf(socket));
     if (typeof verdict === "string") {
       this.#logRefusal(socket, verdict);
       socket.destroy();
@@ -446,11 +425,6 @@ class Handshakes {
 
 function subjectOf({ subject }: PeerCertificate): string {
   return `its certificate for ${JSON.stringify(subject?.CN ?? subject)}`;
-}
-
-/** The underlying TCP socket. */
-function rawSocket(socket: TLSSocket): Socket {
-  return ((socket as unknown as { _parent?: Socket })._parent ?? socket) as Socket;
 }
 
 /** Says in plain words why a client's handshake failed. */

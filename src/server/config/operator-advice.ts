@@ -191,3 +191,7 @@ export function adviceToObeyFiles(paths: ServerPaths): string {
     `servers have, stop this server and run: ${commandFor(paths, "force-new-ensemble")}`
   );
 }
+
+/** The end of a sentence about a lack of file descriptors. */
+export const RAISE_FILE_LIMIT =
+  "raise the limit of open files (ulimit -n, or LimitNOFILE in a unit of systemd)";

@@ -314,6 +314,12 @@ export class EnsembleMember {
     if (!mayWait) this.#options.effects().push({ type: "socket.destroy", socket });
   }
 
+  /** Whether a server has named itself on this connection, and was admitted. */
+  knowsPeerOf(socket: number): boolean {
+    const isLearner = (this.learnerMaster?.handler(socket)?.sid ?? -1) !== -1;
+    return isLearner || this.#electionPort.channels.knowsPeerOf(socket);
+  }
+
   /** A connection that this server has opened is ready. */
   connected(socket: number, owner: "election" | "leader"): void {
     if (owner === "election") {

@@ -49,7 +49,7 @@ import {
   isPaused,
   isServed,
 } from "./connection/connection-table.ts";
-import { Connections } from "./connection/connections.ts";
+import { Connections, representsSession } from "./connection/connections.ts";
 import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
 import { SHORTEST_PAUSE_MS } from "./connection/pauses.ts";
@@ -295,6 +295,12 @@ export class ClientService {
     } else if (!isServed[connection.state]) {
       connection.lastActiveMs = this.#options.environment.monotonicMs();
     }
+  }
+
+  /** Whether this is the socket of a client that has a session, or has asked for one. */
+  hasSession(socket: SocketId): boolean {
+    const connection = this.#connections.all.get(socket);
+    return connection !== undefined && representsSession(connection.state);
   }
 
   /** The socket is gone. This is its last input. */

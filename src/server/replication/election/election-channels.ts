@@ -281,9 +281,12 @@ export class ElectionChannels {
     this.#sockets.set(socket, { kind: "incoming", peer: null, sinceMs, address, decoder });
   }
 
-  /**
-   * Closes connections without an introduction, which could otherwise use up the file descriptors.
-   */
+  /** Whether the server at the other end of this connection is known. */
+  knowsPeerOf(socket: number): boolean {
+    return (this.#sockets.get(socket)?.peer ?? null) !== null;
+  }
+
+  /** Closes the connections whose introduction has not come in time. */
   tick(): void {
     const latestMs = this.#options.nowMs() - this.#options.introductionLimitMs;
     for (const [socket, connection] of this.#sockets) {

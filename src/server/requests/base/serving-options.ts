@@ -14,6 +14,9 @@ export interface ServingOptions {
   readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
+
+  /** For how many connections with a session the host has descriptors. By default, for all. */
+  readonly maxSessions?: (() => number) | undefined;
 }
 
 /**

@@ -408,6 +408,6 @@ export class Connections {
 }
 
 /** Whether a connection in this state has a session, or has asked for one. */
-function representsSession(state: number): boolean {
+export function representsSession(state: number): boolean {
   return (isServed[state] || awaitsSession[state]) as boolean;
 }

@@ -19,6 +19,7 @@ import { type Cryptography, isSameSecret } from "../../../common/io/cryptography
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
+import { RAISE_FILE_LIMIT } from "../../config/operator-advice.ts";
 import { SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
 import type { ServingOptions } from "../base/serving-options.ts";
 import type { Upstream } from "../base/upstream.ts";
@@ -327,6 +328,17 @@ export class SessionOpening {
         "this server has no leader and serves only reads, but the client does not " +
         "accept a read-only server";
       this.#connections.drop(connection, reason, "debug");
+      return;
+    }
+
+    // A client that replaces its own connection needs no further descriptor.
+    const { bySession } = this.#connections;
+    const isReplacement = decision.verdict === "reattach" && bySession.has(decision.sessionId);
+    const maxSessions = this.#options.maxSessions?.() ?? Number.POSITIVE_INFINITY;
+    if (bySession.size >= maxSessions && !isReplacement) {
+      counters.connectionsRejected++;
+      const reason = `this server has file descriptors for only ${maxSessions} sessions`;
+      this.#connections.drop(connection, `${reason}. For more, ${RAISE_FILE_LIMIT}`);
       return;
     }
 
