@@ -259,7 +259,8 @@ export class Connections {
         continue;
       }
 
-      if (flushed === maxConnections) {
+      // The answer to a four-letter word cannot wait: its socket may be closed after this turn.
+      if (flushed >= maxConnections && connection.sessionId !== NO_SESSION) {
         this.#heldBack.push(connection);
         this.hasOutputLeft = true;
         continue;

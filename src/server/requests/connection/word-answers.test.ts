@@ -47,7 +47,7 @@ function answering(stopwatch = () => 0) {
 test("a short answer is sent in the turn of its word", () => {
   const { ask, turn } = answering();
   ask(1, ["im", "ok"]);
-  expect(turn()).toEqual(["pause 1", "write 1", "close 1"]);
+  expect(turn()).toEqual(["write 1", "close 1"]);
 });
 
 test("a turn answers as many words as it has time for", () => {
@@ -110,6 +110,12 @@ test("an exception ends its answer, and is logged", () => {
   }
   ask(1, broken());
 
-  expect(turn()).toEqual(["pause 1", "write 1", "close 1"]);
+  expect(turn()).toEqual(["write 1", "close 1"]);
   expect(logger.mock.lastCall?.[0].data.error).toContain("a broken gauge");
+});
+
+test("the limit on the connections that a turn flushes holds back no answer", () => {
+  const { ask, turn } = answering();
+  for (let socket = 0; socket < 2000; socket++) ask(socket, ["imok"]);
+  expect(turn().filter((effect) => effect.startsWith("write"))).toHaveLength(2000);
 });

@@ -50,16 +50,16 @@ export class WordAnswers {
 
   /** Starts an answer: at once if no other is in progress, otherwise when its turn comes. */
   add(connection: ClientConnection, text: WordText): void {
-    // Tools like nc end their side after the word, and the answer may take several turns. The
-    // socket stays open for as long as that end is not read.
-    this.#connections.setReceiving(connection, { isReceiving: false });
-
     const pieces = text[Symbol.iterator]();
     if (this.#answers.size > 0 || this.#slice.isOver()) {
       this.#answers.set(connection, pieces);
     } else {
       this.#writePart(connection, pieces);
     }
+
+    // Tools like nc end their side after the word. Once the host has read that end, it closes the
+    // socket after the turn. So an answer that may take longer keeps the end unread.
+    if (this.has(connection)) this.#connections.setReceiving(connection, { isReceiving: false });
   }
 
   /** Whether the connection has an unfinished answer. */
