@@ -1,7 +1,8 @@
-import { describe, expect, test } from "vitest";
+import { describe, expect, onTestFinished, test } from "vitest";
 import { SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { AssertionFailure } from "../../common/assert.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
+import { THRESHOLDS } from "../../common/threshold.ts";
 import { Database } from "./database.ts";
 import { TreeLoader, TreeSnapshotter } from "./tree-snapshotter.ts";
 
@@ -123,4 +124,40 @@ test("a closed snapshot, or one of an emptied database, returns no more bytes", 
   expect(() => abandoned.next(1)).toThrow(AssertionFailure);
   abandoned.close();
   expect(database.store.cursors).toEqual([]);
+});
+
+test("the keys of ACLs are used again, and a running snapshot keeps the lists of its start", () => {
+  const lastKey = THRESHOLDS.get("ACL keys")!;
+  lastKey.value = 4;
+  onTestFinished(() => {
+    lastKey.value = lastKey.defaultValue;
+  });
+  const aclOf = ({ tree }: Database, path: string) => tree.acl(tree.get(path)!);
+
+  const { database, txns } = fresh();
+  database.apply(txns.create("/kept", "", { acl: LOCKED("kept") }));
+  database.apply(txns.create("/changed", "", { acl: LOCKED("first") }));
+  const snapshotter = new TreeSnapshotter(database);
+
+  for (let round = 1; round <= 20; round++) {
+    database.apply(txns.setAcl("/changed", LOCKED(`round ${round}`), round));
+    expect(database.tree.aclKey(database.tree.get("/changed")!)).toBeLessThanOrEqual(4);
+    expect(aclOf(database, "/changed")).toEqual(LOCKED(`round ${round}`));
+    expect(aclOf(database, "/kept")).toEqual(LOCKED("kept"));
+  }
+  expect(aclOf(load(finish(snapshotter)).database, "/changed")).toEqual(LOCKED("first"));
+});
+
+test("each snapshot around the 2^31st has exactly the nodes from before its start", () => {
+  const { database, txns } = fresh();
+  database.store.snapshotsStarted = 2 ** 31 - 3;
+
+  const running = Array.from({ length: 6 }, (_, index) => {
+    database.apply(txns.create(`/${index}`));
+    return { snapshotter: new TreeSnapshotter(database), nodeCount: database.nodeCount };
+  });
+
+  for (const { snapshotter, nodeCount } of running) {
+    expect(load(finish(snapshotter)).database.nodeCount).toBe(nodeCount);
+  }
 });

@@ -115,8 +115,7 @@ export class TreeSnapshotter implements TreeCursor {
     this.#store = database.store;
     this.#sliceBytes = database.sliceBytes;
 
-    database.store.snapshotsStarted++;
-    this.#serial = database.store.snapshotsStarted;
+    this.#serial = database.store.startSnapshot();
 
     // Sessions and ACLs are copied at once, so they are exactly those of `zxid`.
     this.#head = writeHead(database);

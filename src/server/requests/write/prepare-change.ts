@@ -212,8 +212,12 @@ export class PrepareChange {
     const parentCVersion = (parent.cversion + 1) | 0;
     const newParent = this.#records.forUpdate(parent, zxid);
     newParent.childCount++;
-    newParent.cversion = parentCVersion;
-    newParent.pzxid = zxid;
+
+    // As in Apache ZooKeeper, a tree never lowers a cversion, so that number stays at 2^31 - 1.
+    if (parentCVersion > newParent.cversion) {
+      newParent.cversion = parentCVersion;
+      newParent.pzxid = zxid;
+    }
     this.#records.put(newParent);
 
     const node = this.#records.create(path, zxid, acl);

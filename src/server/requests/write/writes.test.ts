@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import {
   CONTRADICTORY_REQUESTS,
   FIXTURE_NODES,
@@ -11,13 +11,14 @@ import type { RawClient } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode, errorName } from "../../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { OpCode, Perms } from "../../../common/protocol/opcodes.ts";
+import { CreateFlags, OpCode, Perms } from "../../../common/protocol/opcodes.ts";
 import {
   Create2Response,
   CreateResponse,
   GetACLResponse,
   Stat,
 } from "../../../common/protocol/records.ts";
+import { OPEN_ACL } from "../../tree/acl/acl-cache.ts";
 
 /** A server with the nodes that the error tables refer to. */
 function stage(): { server: StandaloneServer; client: RawClient } {
@@ -270,4 +271,21 @@ test("a version that has wrapped round skips -1, which means any version", () =>
 
   const { body } = client.one(...op.setData("/a", "x", -2));
   expect(Stat.read(new JuteReader(body)).version).toBe(0);
+});
+
+test("after 2^31 creates below one parent, its number stays, and the digests still agree", () => {
+  const server = new StandaloneServer();
+  const { database } = server;
+  database.edits.create("/first", null, OPEN_ACL, 0n, 2 ** 31 - 2, server.zxid, 0);
+  const differences = vi.spyOn(database.lineage, "recordDifference");
+
+  const client = server.connect();
+  const createNext = () =>
+    client.one(...op.create("/n", { flags: CreateFlags.persistentSequential }));
+  expect(String(createNext().body)).toContain("/n2147483646");
+  expect(String(createNext().body)).toContain("/n2147483647");
+  expect(createNext().err).toBe(ErrorCode.NODEEXISTS);
+  expect(client.one(...op.create("/plain")).err).toBe(ErrorCode.OK);
+
+  expect(differences).not.toHaveBeenCalled();
 });

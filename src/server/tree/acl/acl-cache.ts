@@ -3,13 +3,15 @@
  * list is stored once, and a node holds only the list's integer key. A list is removed when the
  * last node stops using it.
  *
- * Lists are equal if their entries are equal and in the same order. Keys are never reused, so that
- * a running snapshot can rely on them.
+ * Lists are equal if their entries are equal and in the same order. The key of a removed list may
+ * be given to another one. A running snapshot does not notice that: it writes the lists, and each
+ * node's key, as they were at its start.
  */
 
 import type { Acl } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import { Perms } from "../../../common/protocol/opcodes.ts";
+import { threshold } from "../../../common/threshold.ts";
 import { TextMap } from "../store/text-map.ts";
 import { indexIfCostly } from "./acl-index.ts";
 
@@ -27,8 +29,11 @@ interface CachedAcl {
   uses: number;
 }
 
-/** A key must fit into one word of a node's record. */
-const MAX_KEY = 2 ** 31 - 1;
+/**
+ * After this key, the search for a free one begins at 1 again. It may pass as many keys as there
+ * are lists, and the result still fits into one word of a node's record.
+ */
+const LAST_KEY = threshold("ACL keys", 2 ** 30, 3);
 
 /** Interns ACLs, and counts their uses. */
 export class AclCache {
@@ -83,12 +88,10 @@ export class AclCache {
     const text = textOf(acl);
     let cached = this.#byText.get(text);
     if (cached === undefined || cached.uses === 0) {
-      assert(this.#lastKey < MAX_KEY, "A tree has fewer than 2^31 different ACLs.");
       const copy = acl.map(({ perms, scheme, id }) => ({ perms, scheme, id }));
       indexIfCostly(copy);
 
-      this.#lastKey++;
-      cached = { key: this.#lastKey, acl: copy, text, uses: 0 };
+      cached = { key: this.#takeKey(), acl: copy, text, uses: 0 };
       this.#byText.set(text, cached);
       this.#byKey.set(cached.key, cached);
       this.#memoryBytes += memoryOf(cached);
@@ -96,6 +99,12 @@ export class AclCache {
 
     cached.uses++;
     return cached.key;
+  }
+
+  #takeKey(): number {
+    this.#lastKey = this.#lastKey < LAST_KEY.value ? this.#lastKey + 1 : 1;
+    while (this.#byKey.has(this.#lastKey)) this.#lastKey++;
+    return this.#lastKey;
   }
 
   /** Increments the use count of a list that is already stored. */
@@ -124,7 +133,7 @@ export class AclCache {
     }
   }
 
-  /** Removes all lists. Their keys are still not reused. */
+  /** Removes all lists. */
   clear(): void {
     this.#byKey.clear();
     this.#byText.clear();

@@ -12,14 +12,14 @@ test("the last cell of a size moves into the place of a freed one, and its owner
   const [first, , last] = [1, 2, 3].map((owner) => arena.allocate(100, owner));
   arena.slab(last!).write("moved", arena.offset(last!));
 
-  arena.free(first!);
+  arena.free(first!, OWNER);
   expect(moves).toEqual([[3, first]]);
   expect(arena.slab(first!).indexOf("moved")).toBe(arena.offset(first!));
 });
 
 test("creating and deleting one node repeatedly keeps its slab", () => {
   const arena = newArena();
-  arena.free(arena.allocate(64, OWNER));
+  arena.free(arena.allocate(64, OWNER), OWNER);
   expect(arena.reservedBytes).toBe(SLAB_BYTES);
 });
 
@@ -30,7 +30,7 @@ test("all slabs have the same length", () => {
   for (let size = 0; size <= SLAB_BYTES; size += 16) {
     const ref = arena.allocate(size, OWNER);
     lengths.add(arena.slab(ref).length);
-    arena.free(ref);
+    arena.free(ref, OWNER);
   }
   expect([...lengths]).toEqual([SLAB_BYTES]);
 });
@@ -39,7 +39,7 @@ test("a cell above 64 KiB has its own memory, which is released with it", () => 
   const arena = newArena();
   const ref = arena.allocate(100_000, OWNER);
   expect(arena.slab(ref).length).toBeGreaterThanOrEqual(100_000);
-  arena.free(ref);
+  arena.free(ref, OWNER);
   expect(arena.reservedBytes).toBe(0);
 });
 
@@ -54,4 +54,14 @@ test.for([
 ])("a cell for $size bytes is the right one for $next: $fits", ({ size, next, fits }) => {
   const arena = newArena();
   expect(arena.fits(arena.allocate(size, OWNER), next)).toBe(fits);
+});
+
+test.for([100, 100_000])("a cell of %i bytes cannot be freed twice", (size) => {
+  const arena = newArena();
+  const ref = arena.allocate(size, OWNER);
+  arena.free(ref, OWNER);
+  expect(() => arena.free(ref, OWNER)).toThrow("freed only once");
+
+  expect(arena.allocate(size, OWNER + 1)).toBe(ref);
+  expect(() => arena.free(ref, OWNER)).toThrow("freed only once");
 });

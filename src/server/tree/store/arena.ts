@@ -22,6 +22,7 @@
  *
  *     ref:   | slab number (20 bits) | offset in the slab, in units (12 bits) |
  */
+import { assert } from "../../../common/assert.ts";
 
 const SLAB_BYTES = 65536;
 
@@ -92,13 +93,16 @@ class SizeClass {
 interface Slab {
   readonly sizeClass: SizeClass;
 
-  /** The owner of each cell, who is told when it moves. */
+  /** The owner of each cell, who is told when it moves; NO_OWNER if the cell is free. */
   readonly owners: Int32Array;
 }
 
 const TREE_TOO_LARGE =
   "The tree needs more than 64 GiB of memory, which is all that Zoetrope can address. " +
   "Nothing is lost. Delete znodes with Apache ZooKeeper, and then start this server again.";
+
+/** The owner of a cell that has been freed. */
+const NO_OWNER = -1;
 
 const NO_BYTES = Buffer.alloc(0);
 
@@ -114,6 +118,9 @@ export class Arena {
   readonly #bytes: Buffer[] = [];
 
   readonly #classes = SIZES.map((size) => new SizeClass(size));
+
+  /** By ref: the owners of the cells that have a slab for themselves. */
+  readonly #ownersOfLargeCells = new Map<number, number>();
 
   /** Slab numbers that can be reused. */
   readonly #unused: number[] = [];
@@ -151,13 +158,15 @@ export class Arena {
   /** Returns the ref of a cell of at least `size` bytes. The cell's content is arbitrary. */
   allocate(size: number, owner: number): number {
     if (size > SLAB_BYTES) {
+      const large = this.#addSlab(size, null) << UNIT_BITS;
+      this.#ownersOfLargeCells.set(large, owner);
       this.#used += size;
-      return this.#addSlab(size, null) << UNIT_BITS;
+      return large;
     }
 
     const sizeClass = this.#classFor(size);
     if (sizeClass.freeCells === 0) {
-      const slab = { sizeClass, owners: new Int32Array(sizeClass.cellsPerSlab) };
+      const slab = { sizeClass, owners: new Int32Array(sizeClass.cellsPerSlab).fill(NO_OWNER) };
       sizeClass.slabs.push(this.#addSlab(SLAB_BYTES, slab));
     }
 
@@ -168,9 +177,13 @@ export class Arena {
   }
 
   /** Frees a cell. Another cell of the same size may move into its place. */
-  free(ref: number): void {
+  free(ref: number, owner: number): void {
+    // After a first free, this place may hold the data of another znode.
+    assert(this.#ownerOf(ref) === owner, "A cell is freed only once, and by its owner.");
+
     const slab = this.#slabs[ref >>> UNIT_BITS];
     if (!slab) {
+      this.#ownersOfLargeCells.delete(ref);
       this.#used -= this.slab(ref).length;
       this.#releaseSlab(ref >>> UNIT_BITS);
       return;
@@ -179,6 +192,7 @@ export class Arena {
     const { sizeClass } = slab;
     const last = sizeClass.refOf(--sizeClass.usedCells);
     if (last !== ref) this.#move(last, ref);
+    this.#setOwner(last, NO_OWNER);
     this.#used -= sizeClass.cellBytes;
 
     // One empty slab is kept. Otherwise creating and deleting a few nodes again and again could
@@ -210,6 +224,13 @@ export class Arena {
     const owner = owners[start / sizeClass.cellBytes]!;
     this.#setOwner(to, owner);
     this.#moved(owner, to, from);
+  }
+
+  #ownerOf(ref: number): number | undefined {
+    const slab = this.#slabs[ref >>> UNIT_BITS];
+    if (!slab) return this.#ownersOfLargeCells.get(ref);
+
+    return slab.owners[this.offset(ref) / slab.sizeClass.cellBytes];
   }
 
   #setOwner(ref: number, owner: number): void {

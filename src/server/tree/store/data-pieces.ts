@@ -25,7 +25,7 @@ export class DataPieces {
     const count = Math.floor(dataBytes / PIECE_BYTES);
     const refs = this.#refs.get(node) ?? [];
 
-    while (refs.length > count) this.arena.free(refs.pop()!);
+    while (refs.length > count) this.arena.free(refs.pop()!, node);
     while (refs.length < count) refs.push(this.arena.allocate(PIECE_BYTES, node));
 
     if (count === 0) {

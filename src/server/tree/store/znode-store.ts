@@ -87,6 +87,9 @@ export class ZnodeStore extends ZnodeRecords {
    */
   snapshotsStarted = 0;
 
+  /** A node has only 31 bits for that number, so it records the distance from this one. */
+  #snapshotsBase = 0;
+
   readonly #digestEnabled: boolean;
   readonly #index: PathIndex = new PathIndex(this);
 
@@ -177,7 +180,28 @@ export class ZnodeStore extends ZnodeRecords {
 
   /** Number of snapshots that had been started when the node was created. */
   snapshotsStartedBefore(node: Znode): number {
-    return this.word(node, MARKS) >>> 1;
+    return this.#snapshotsBase + (this.word(node, MARKS) >>> 1);
+  }
+
+  /** Counts a new snapshot, and returns its number. */
+  startSnapshot(): number {
+    this.snapshotsStarted++;
+    if (this.snapshotsStarted - this.#snapshotsBase === 2 ** 31) this.#raiseSnapshotsBase(2 ** 30);
+    return this.snapshotsStarted;
+  }
+
+  /** Nodes from before the new base count as created at it. No snapshot that old still runs. */
+  #raiseSnapshotsBase(by: number): void {
+    this.#snapshotsBase += by;
+
+    for (let node = ROOT; node !== NO_NODE; ) {
+      const marks = this.word(node, MARKS);
+      const distance = Math.max(0, (marks >>> 1) - by);
+      this.setWord(node, MARKS, (distance << 1) | (marks & 1));
+
+      const child = this.firstChild(node);
+      node = child === NO_NODE ? this.nextAfterSubtree(node) : child;
+    }
   }
 
   /** Length of the path in bytes; 0 for the root. */
@@ -533,7 +557,7 @@ export class ZnodeStore extends ZnodeRecords {
     page[at + PATH_CRC] = pathCrc;
 
     const isSystem = this.isSystem(parent) || this.#isSystemRoot(parent);
-    page[at + MARKS] = (this.snapshotsStarted << 1) | (isSystem ? 1 : 0);
+    page[at + MARKS] = ((this.snapshotsStarted - this.#snapshotsBase) << 1) | (isSystem ? 1 : 0);
 
     this.#link(parent, node);
     this.#count++;
@@ -554,7 +578,7 @@ export class ZnodeStore extends ZnodeRecords {
     this.#recent.forget(node);
     this.#unlink(node);
 
-    this.arena.free(this.word(node, CELL));
+    this.arena.free(this.word(node, CELL), node);
     if (this.word(node, DATA_LENGTH) >= PIECE_BYTES) this.#pieces.resize(node, 0);
     const page = this.page(node);
     const at = this.at(node);
@@ -584,7 +608,7 @@ export class ZnodeStore extends ZnodeRecords {
       const oldFrom = this.arena.offset(ref);
       const moved = this.arena.allocate(size, node);
       old.copy(this.arena.slab(moved), this.arena.offset(moved), oldFrom, oldFrom + nameLength);
-      this.arena.free(ref);
+      this.arena.free(ref, node);
       page[at + CELL] = moved;
     }
 
