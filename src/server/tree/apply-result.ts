@@ -14,7 +14,7 @@ import type { Znode } from "./store/znode-records.ts";
  * The result of a txn. The Database reuses the object, so it is valid only until the next apply.
  */
 export class ApplyResult {
-  /** An ErrorCode. Always OK for a multi, whose results have their own codes. */
+  /** An ErrorCode. It is OK for a multi that the leader has refused; its results have the codes. */
   err = 0;
 
   /** OpCode of the txn or sub-txn; OpCode.error for an error txn, and within a failed multi. */

@@ -519,7 +519,10 @@ export class Database {
       results.push(subResult);
     }
 
-    result.set(OpCode.multi, ErrorCode.OK, null, undefined);
+    // A sub-txn that the leader has accepted fails here only if this tree differs from the
+    // leader's. The client then gets that error, as it does for a single write.
+    const misfit = hasFailed ? undefined : results.find(({ err }) => err !== ErrorCode.OK);
+    result.set(OpCode.multi, misfit?.err ?? ErrorCode.OK, null, undefined);
     result.results = results;
   }
 

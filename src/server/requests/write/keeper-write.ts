@@ -91,9 +91,10 @@ export class KeeperWrite implements TranslatedWrite {
   }
 
   /** Writes the reply to the write that became this txn, and returns its length in bytes. */
-  writeReply(writer: JuteWriter, txn: Txn, { results }: ApplyResult): number {
+  writeReply(writer: JuteWriter, txn: Txn, { err, results }: ApplyResult): number {
     const start = beginReply(writer, txn.cxid, txn.zxid);
     if (txn.body.type === OpCode.error) return endReply(writer, start, txn.body.err);
+    if (err !== ErrorCode.OK) return endReply(writer, start, err);
 
     const ofOps = this.#resultsOfOps(results ?? []);
     if (!this.#isAlone) {
