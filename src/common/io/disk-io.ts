@@ -84,7 +84,7 @@ export type DiskEffect =
       readonly offset: number;
       readonly bytes: readonly Buffer[];
       readonly sync: boolean;
-      /** Before writing, extends the file with zeros to this size if it is smaller. */
+      /** Extends the file with zeros to this size if it is smaller. A sync includes that. */
       readonly size?: number | undefined;
       readonly requires?: FileRequirement | undefined;
     }

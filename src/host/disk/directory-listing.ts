@@ -5,17 +5,20 @@
 import { readdir, readlink, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ListedFile } from "../../common/io/disk-io.ts";
-import { isEssential } from "../../server/persistence/file-names.ts";
+import { hasTooHighZxid, isEssential } from "../../server/persistence/file-names.ts";
 
 /**
  * The files in a directory. A symbolic link counts as the file that it leads to.
- * @throws an error with the code EINVAL if a log, a snapshot or an epoch file is something else
+ * @throws an error with the code EINVAL if a log, a snapshot or an epoch file is something else,
+ * or has a zxid that Zoetrope cannot represent
  */
 export async function listFiles(directory: string): Promise<ListedFile[]> {
   const files: ListedFile[] = [];
 
   for (const name of await readdir(directory)) {
     const path = join(directory, name);
+    if (hasTooHighZxid(name)) throw tooHighZxid(path);
+
     const stats = await stat(path).catch((error: unknown) => {
       if (isEssential(name) && !isErrno(error, "ENOENT")) throw error;
       return null;
@@ -29,6 +32,14 @@ export async function listFiles(directory: string): Promise<ListedFile[]> {
   }
 
   return files;
+}
+
+function tooHighZxid(path: string): Error {
+  const message =
+    `The zxid in the name of ${path} is higher than Zoetrope supports (2^53 - 1). Start Apache ` +
+    "ZooKeeper on these files, and copy the znodes from it to a new ensemble. If the file does " +
+    "not belong to your data, move it away";
+  return Object.assign(new Error(message), { code: "EINVAL" });
 }
 
 /** A name without a file is harmless only if a purge has just removed it. */

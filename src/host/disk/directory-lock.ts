@@ -66,7 +66,7 @@ export async function lockDirectories(
   const release = () => {
     for (const fd of held.splice(0)) {
       // Where there is no flock, the text in the file is the lock.
-      ftruncateSync(fd);
+      tryToEmpty(fd);
       closeSync(fd);
     }
   };

@@ -267,3 +267,21 @@ test.for([[], [""], ["", ""], ["", "a", ""]])(
     }
   },
 );
+
+test.for(["snapshot.20000000000000", "snapshot.7fffffff00000001.gz", "log.20000000000001"])(
+  "a listing does not pass over %s, whose zxid is too high",
+  async (file) => {
+    await perform({ type: "disk.write", area: "snap", file, offset: 0, bytes: [], sync: false });
+    const [listed] = await perform({ type: "disk.list", area: "snap" });
+
+    expect(listed).toMatchObject({ code: "EINVAL", message: expect.stringContaining(file) });
+  },
+);
+
+test("a new log has its first bytes before it is padded", async () => {
+  // This size cannot be set, so the write ends where a kill could end it.
+  const log = { area: "log", file: "log.1", offset: 0, size: 2 ** 60 } as const;
+  await perform({ type: "disk.write", ...log, bytes: [Buffer.from("ZKLG")], sync: true });
+
+  expect(readFileSync(join(root, "logs", "version-2", "log.1"), "latin1")).toBe("ZKLG");
+});

@@ -180,7 +180,10 @@ export class NodeDisk {
 
   async #run(operation: Operation): Promise<void> {
     const input = await this.#resultOf(operation.paths[0], operation.effect);
-    await this.#closeIdleFiles();
+
+    // Whether a write is durable is reported by its sync. A failed close of an idle file adds
+    // nothing to that.
+    await this.#closeIdleFiles().catch(() => {});
     this.#scheduleSweep();
     this.#finish(operation, input);
   }
@@ -310,12 +313,13 @@ export class NodeDisk {
     file.synced = false;
     file.end = Math.max(file.end, offset + sizeOf(bytes));
 
+    // Apache ZooKeeper does not start on a log of only zeros. So the padding follows the bytes, in
+    // case this process is killed in between.
+    await writeAll(handle, bytes, offset);
     if (size !== undefined && (await handle.stat()).size < size) {
       await handle.truncate(size);
       file.size = size;
     }
-
-    await writeAll(handle, bytes, offset);
     if (!sync) return NOTHING;
 
     await handle.datasync();
@@ -468,8 +472,7 @@ export class NodeDisk {
     if (file === undefined) return;
 
     this.#files.delete(path);
-    await file.appender?.close();
-    await file.handle.close();
+    await Promise.all([file.appender?.close(), file.handle.close()]);
   }
 
   async #closeIdleFiles(): Promise<void> {

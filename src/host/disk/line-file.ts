@@ -128,8 +128,13 @@ export class LineFile {
 
 function open(path: string): number {
   const fd = openSync(path, "a+", 0o640);
-  removeIncompleteLine(fd);
-  return fd;
+  try {
+    removeIncompleteLine(fd);
+    return fd;
+  } catch (error) {
+    closeSync(fd);
+    throw error;
+  }
 }
 
 function writeAll(fd: number, bytes: Buffer): number {

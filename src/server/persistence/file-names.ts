@@ -57,6 +57,12 @@ export function isEssential(name: string): boolean {
   return LOG_NAME.test(name) || SNAPSHOT_NAME.test(name) || EPOCH_NAME.test(name);
 }
 
+/** Whether this is the name of a log or a snapshot whose zxid is too high for a number. */
+export function hasTooHighZxid(name: string): boolean {
+  const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);
+  return match !== null && parseZxid(match[1]!) === null;
+}
+
 /** @returns null if the file is not a log */
 export function parseLogName(file: StoredFile): LogFile | null {
   const match = LOG_NAME.exec(file.name);
