@@ -30,7 +30,7 @@ const PROJECTS = {
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,durability,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
-    "src/host/tls/{certificate-stores,peer-certificate,socket-contract,tls-transport}.test.ts",
+    "src/host/tls/*.test.ts",
     "test/{alerts,crowds,fuzz,matrix}/*.test.ts",
   ],
 

@@ -24,6 +24,9 @@ const POLL_INTERVAL_MS = 1000;
  */
 const SETTLE_MS = 300;
 
+/** Delay in ms before files that could not be read are tried again. */
+const RETRY_MS = 10_000;
+
 const DAY_MS = 86_400_000;
 /** A certificate that expires sooner causes a warning. */
 const EXPIRES_SOON_DAYS = 30;
@@ -82,10 +85,12 @@ export class LiveContext {
     this.#watchedFiles = [];
   }
 
-  readonly #changed = (): void => {
+  readonly #changed = (): void => this.#reloadAfter(SETTLE_MS);
+
+  #reloadAfter(delayMs: number): void {
     clearTimeout(this.#reloadTimer);
-    this.#reloadTimer = setTimeout(() => this.#reload(), SETTLE_MS).unref();
-  };
+    this.#reloadTimer = setTimeout(() => this.#reload(), delayMs).unref();
+  }
 
   #reload(): void {
     try {
@@ -95,6 +100,10 @@ export class LiveContext {
         `The key store or trust store of the settings ${this.#prefix}* has changed and ` +
         "cannot be used; the previous certificates stay in use";
       this.#logger({ level: "warn", message, data: { error: (error as Error).message } });
+
+      // A failed system call may succeed later, although no file changes again.
+      const cause = (error as Error).cause as NodeJS.ErrnoException | undefined;
+      if (cause?.syscall !== undefined) this.#reloadAfter(RETRY_MS);
       return;
     }
 
