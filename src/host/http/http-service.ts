@@ -15,6 +15,7 @@ import { type Duplex, pipeline, Readable } from "node:stream";
 import type { Server as TlsServer } from "node:tls";
 import { type BudgetedPort, descriptorBudget } from "../net/descriptor-budget.ts";
 import { Listener } from "../net/listener.ts";
+import { tcpSocketOf } from "../net/transport.ts";
 import type { LiveContext } from "../tls/live-context.ts";
 import { certificateRefusal } from "../tls/peer-certificate.ts";
 import { foreignPageRefusal, type Site } from "./callers.ts";
@@ -129,13 +130,10 @@ export class HttpService {
   readonly #pacer = new Pacer();
 
   /**
-   * Connections that are not trusted, by `keyOf`. `deadline` closes one whose request does not
-   * arrive in time.
+   * The TCP connections that are not trusted. The timer closes one whose request does not arrive in
+   * time.
    */
-  readonly #untrusted = new Map<
-    string,
-    { readonly tcp: Socket; readonly deadline: NodeJS.Timeout }
-  >();
+  readonly #untrusted = new Map<Socket, NodeJS.Timeout>();
 
   /** Trusted connections, except those whose answers are sent after this service was closed. */
   readonly #trusted = new Set<Socket>();
@@ -167,7 +165,7 @@ export class HttpService {
 
   close(): void {
     this.#listener.close();
-    for (const { tcp } of this.#untrusted.values()) tcp.destroy();
+    for (const tcp of this.#untrusted.keys()) tcp.destroy();
     for (const tcp of this.#trusted) tcp.destroy();
   }
 
@@ -186,16 +184,11 @@ export class HttpService {
   #track(socket: Socket): void {
     const { requestMs = DEFAULT_REQUEST_MS, idleTimeoutMs } = this.#options;
     const deadline = setTimeout(() => socket.destroy(), requestMs);
-    const key = keyOf(socket);
-
-    // A paused socket does not notice that it was reset, and its client may have used the same port
-    // again.
-    this.#untrusted.get(key)?.tcp.destroy();
-    this.#untrusted.set(key, { tcp: socket, deadline });
+    this.#untrusted.set(socket, deadline);
 
     socket.once("close", () => {
       clearTimeout(deadline);
-      if (this.#untrusted.get(key)?.tcp === socket) this.#untrusted.delete(key);
+      this.#untrusted.delete(socket);
       this.#trusted.delete(socket);
     });
     socket.on("error", () => socket.destroy());
@@ -227,13 +220,13 @@ export class HttpService {
    */
   #speakHttp(socket: Socket): void {
     readHead(socket, (head) => {
-      const accepted = this.#untrusted.get(keyOf(socket));
-      if (accepted === undefined) {
+      const tcp = tcpSocketOf(socket);
+      if (tcp.destroyed) {
         socket.destroy();
         return;
       }
 
-      const connection = new HttpConnection(accepted.tcp, socket);
+      const connection = new HttpConnection(tcp, socket);
       if (head.split("\n", MAX_HEAD_LINES + 1).length > MAX_HEAD_LINES) {
         connection.end("HTTP/1.1 431 Request Header Fields Too Large\r\nconnection: close\r\n\r\n");
         return;
@@ -330,9 +323,9 @@ export class HttpService {
    */
   #requestArrived(request: IncomingMessage): HttpConnection | null {
     const connection = request.socket as Duplex as HttpConnection;
-    const accepted = this.#untrusted.get(keyOf(connection.tcp));
-    clearTimeout(accepted?.deadline);
-    return accepted === undefined ? null : connection;
+    const deadline = this.#untrusted.get(connection.tcp);
+    clearTimeout(deadline);
+    return deadline === undefined ? null : connection;
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -399,7 +392,7 @@ export class HttpService {
   #trust(connection: HttpConnection, route: HttpRoute): void {
     const { tcp } = connection;
     descriptorBudget.identifyBy(connection.socket, () => true);
-    this.#untrusted.delete(keyOf(tcp));
+    this.#untrusted.delete(tcp);
     if (route.outlivesServer === true) {
       tcp.setTimeout(0);
     } else {
@@ -440,11 +433,6 @@ export class HttpService {
     response.end(slice);
     this.#pacer.endSlice(sliceStartMs);
   }
-}
-
-/** The same key for a connection and for the TLS connection on top of it. */
-function keyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 const NOT_FOUND: HttpRoute = { path: "", handle: () => ({ status: 404, body: "Not found\n" }) };
