@@ -299,6 +299,19 @@ const SYSTEMS: readonly Check[] = [
     tests: { folder: "test/security" },
   },
   {
+    name: "ports",
+    shows: "monitors are answered on every port, and a flood of connections stops no server",
+    seconds: 40,
+    tests: { folder: "test/ports" },
+  },
+  {
+    name: "syscalls",
+    shows: "after any failed system call, a server serves or has stopped because of its storage",
+    seconds: 70,
+    program: "test/syscalls",
+    args: ({ seed = 1, share }) => [`--seed=${seed}`, `--share=${formatShare(share)}`],
+  },
+  {
     name: "crowds",
     shows: "crowds of clients and expensive requests cost no session, connection or leader",
     seconds: 30,

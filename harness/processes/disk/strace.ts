@@ -109,7 +109,10 @@ export async function traceOwnFiles(directory: string, traceFile: string) {
 }
 
 /** Attaches strace to all threads of a process. Returns the function that detaches it. */
-async function attach(pid: number, options: readonly string[]): Promise<() => Promise<void>> {
+export async function attach(
+  pid: number,
+  options: readonly string[],
+): Promise<() => Promise<void>> {
   const tracer = execa("strace", ["-f", ...options, "-p", String(pid)], {
     reject: false,
     cleanup: true,
