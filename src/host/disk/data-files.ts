@@ -1,6 +1,6 @@
 /**
- * Lists the data directories for monitoring commands such as `dirs`. Monitors ask most urgently when
- * the volume is in trouble, so neither its delays nor its errors may reach the server.
+ * Lists the data directories for monitoring commands such as `dirs`. Monitors ask most urgently
+ * when the volume is in trouble, so neither its delays nor its errors may reach the server.
  */
 import type { Stats } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
