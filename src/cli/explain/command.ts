@@ -89,8 +89,8 @@ async function explain(
 
 /** Writes a copy of the server's live page, with the recording embedded for the page to replay. */
 async function writePage(file: string, recording: Recording): Promise<void> {
-  const page = await builtFile("live.html");
-  if (page === null)
+  const page = (await builtFile("live.html"))?.toString();
+  if (page === undefined)
     throw new UsageError(
       "--page needs the live page, which is not built yet. Run npm run build first.",
     );

@@ -49,8 +49,19 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
   ];
 }
 
+/** All requests share one reading of the page, so a flood of them takes no descriptors or memory. */
+let pageReading: Promise<Buffer | null> | null = null;
+
 async function livePage(): Promise<HttpAnswer> {
-  const page = await builtFile(LIVE_PAGE);
+  let page: Buffer | null = null;
+  try {
+    pageReading ??= builtFile(LIVE_PAGE);
+    page = await pageReading;
+  } finally {
+    // The next request tries again.
+    if (page === null) pageReading = null;
+  }
+
   if (page === null) {
     return { status: 404, headers: { refresh: "3" }, body: PAGE_NOT_BUILT };
   }

@@ -11,8 +11,8 @@ function pathToPages(moduleUrl: string): string {
 }
 
 /** The content of a page that the build has created; null if it does not exist. */
-export function builtFile(name: string): Promise<string | null> {
-  return readFile(new URL(name, PAGES), "utf8").catch((error: unknown) => {
+export function builtFile(name: string): Promise<Buffer | null> {
+  return readFile(new URL(name, PAGES)).catch((error: unknown) => {
     if (!isErrno(error, "ENOENT")) throw error;
     return null;
   });

@@ -108,7 +108,12 @@ export class HttpConnection extends Duplex {
   }
 
   override _writev(chunks: { chunk: Buffer }[], done: (error?: Error | null) => void): void {
-    this.socket.write(Buffer.concat(chunks.map(({ chunk }) => chunk)), done);
+    // The chunks are not joined, because many connections may share a large one.
+    this.socket.cork();
+    for (const [index, { chunk }] of chunks.entries()) {
+      this.socket.write(chunk, index === chunks.length - 1 ? done : undefined);
+    }
+    this.socket.uncork();
   }
 
   override _final(done: () => void): void {

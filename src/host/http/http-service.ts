@@ -27,7 +27,7 @@ export interface HttpAnswer {
   readonly status?: number;
   readonly headers?: Readonly<Record<string, string>>;
   /** An iterable is read piece by piece as the client accepts data. A stream is for files. */
-  readonly body: string | Iterable<string> | Readable;
+  readonly body: string | Buffer | Iterable<string> | Readable;
 }
 
 /** The client that has sent a request. */
@@ -406,10 +406,10 @@ export class HttpService {
   async #sendInSlices(
     connection: HttpConnection,
     response: ServerResponse,
-    body: string | Iterable<string>,
+    body: string | Buffer | Iterable<string>,
     startMs: number,
   ): Promise<void> {
-    if (typeof body === "string") {
+    if (typeof body === "string" || Buffer.isBuffer(body)) {
       response.end(body);
       this.#pacer.endSlice(startMs);
       return;

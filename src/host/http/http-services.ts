@@ -47,7 +47,7 @@ export interface HttpActions {
   readonly audit: (event: AuditEvent) => void;
 }
 
-/** Roughly the most memory that a connection takes: TLS, a request, and a part of the answer. */
+/** Roughly the memory that a busy connection takes: TLS, a request, and a part of the answer. */
 const CONNECTION_BYTES = 256 * 1024;
 
 /** One HTTP port. */

@@ -2,6 +2,9 @@
  * Limits the share of the event loop that HTTP answers take from ZooKeeper's clients. Work is done
  * in slices. A connection waits for its turn before each slice, and after each slice all
  * connections rest for nine times as long as it took.
+ *
+ * The turns go to the two ends of the line alternately. So a monitor does not wait for a whole
+ * burst of requests that came before it, and nobody waits for ever.
  */
 import { performance } from "node:perf_hooks";
 import type { HttpConnection } from "./http-connection.ts";
@@ -16,6 +19,7 @@ export class Pacer {
   /** The connections that wait for a turn, in order, each with the function that resumes it. */
   readonly #waiting = new Map<HttpConnection, (isOpen: boolean) => void>();
 
+  #turnsGiven = 0;
   #timer: NodeJS.Timeout | null = null;
 
   /** No turn is given before this monotonic time. */
@@ -46,10 +50,12 @@ export class Pacer {
   }
 
   readonly #giveTurn = (): void => {
-    const [first] = this.#waiting.keys();
     const waitMs = Math.max(0, Math.ceil(this.#restsUntilMs - performance.now()));
 
-    this.#timer = first === undefined ? null : setTimeout(this.#giveTurn, waitMs);
-    if (first !== undefined && waitMs === 0) this.resume(first);
+    this.#timer = this.#waiting.size === 0 ? null : setTimeout(this.#giveTurn, waitMs);
+    if (this.#waiting.size === 0 || waitMs > 0) return;
+
+    const end = this.#turnsGiven++ % 2 === 0 ? 0 : -1;
+    this.resume([...this.#waiting.keys()].at(end)!);
   };
 }
