@@ -341,7 +341,7 @@ export class Server implements OperatedServer {
 
   /**
    * Whether the peer of an accepted socket has asked for a session, or has named itself as a
-   * server. A host that lacks descriptors closes only other sockets.
+   * member. A host that lacks descriptors closes only other sockets.
    */
   isIdentified(socket: SocketId): boolean {
     return this.service.hasSession(socket) || this.member.knowsPeerOf(socket);

@@ -11,6 +11,11 @@ import { until } from "../../harness/processes/until.ts";
 import { casesInTurn } from "../../harness/share.ts";
 import { temporaryDirectory } from "../../harness/temporary-directory.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
+import {
+  LEARNER_PROTOCOL_VERSION,
+  PacketType,
+} from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { connect } from "../ensembles/one-session.ts";
 
 const FILE_LIMIT = 400;
@@ -23,7 +28,7 @@ const launcher: Launcher = (configFile) => {
 };
 
 /** Holds too many connections to each port, and replaces those that are closed. */
-function flood(ports: readonly number[], greeting: string): Disposable {
+function flood(ports: readonly number[], greeting: () => string | Buffer): Disposable {
   const sockets = new Set<Socket>();
   let isOver = false;
 
@@ -32,7 +37,7 @@ function flood(ports: readonly number[], greeting: string): Disposable {
 
     const socket = createConnection(port, HOST).on("error", () => {});
     sockets.add(socket);
-    socket.resume().write(greeting);
+    socket.resume().write(greeting());
     socket.on("close", () => {
       sockets.delete(socket);
       setTimeout(open, RECONNECT_MS, port);
@@ -72,7 +77,7 @@ describe.skipIf(!openssl)(`under a flood${unless(openssl, "openssl")}`, () => {
       await zk.connected();
 
       const ports = ensemble.servers.map((server) => site.portOf(server, port));
-      using _flood = flood(ports, greeting);
+      using _flood = flood(ports, () => greeting);
       await until("a displaced connection", () => leader.log.includes("may open only 400 files"));
       for (let i = 0; i < 30; i++) await zk.setData("/", "x");
       expect(leader.log).not.toContain("session disconnected");
@@ -102,4 +107,31 @@ test("a server that has no descriptors for another session still answers monitor
 
   await clients[0]!.close();
   await open();
+});
+
+/** The packet OBSERVERINFO: its type, a zxid, the id and two versions as its data, and no identities. */
+function introductionOf(serverId: number): Buffer {
+  const info = new JuteWriter();
+  info.long(serverId);
+  info.int(LEARNER_PROTOCOL_VERSION);
+  info.long(0);
+
+  const packet = new JuteWriter();
+  packet.int(PacketType.OBSERVERINFO);
+  packet.long(0);
+  packet.buffer(info.take());
+  packet.int(-1);
+  return packet.take();
+}
+
+test("observers with invented ids displace neither followers nor monitors", async () => {
+  await using ensemble = await startEnsemble({ servers: 3, launcher, settings: ["tickTime=2000"] });
+  const leader = await ensemble.leader();
+
+  let serverId = 100;
+  using _flood = flood([leader.ports.quorum], () => introductionOf(serverId++));
+  await until("a displaced connection", () => leader.log.includes("may open only 400 files"));
+
+  expect(await leader.ask("mntr")).toContain("zk_synced_followers\t2");
+  expect(ensemble.logs).not.toContain("the leader is lost");
 });

@@ -1,4 +1,4 @@
-/** `npm run check -- syscalls`: lets each system call of a running server fail for a while. */
+/** `npm run check -- syscalls`: makes each system call of a running server fail for a while. */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -22,7 +22,7 @@ import { monitor, write } from "./use.ts";
 
 const command = commandLine(
   "npm run check -- syscalls",
-  `Traces the leader of a real ensemble while it is monitored and written to. Then it lets each
+  `Traces the leader of a real ensemble while it is monitored and written to. Then it makes each
   system call of that trace fail, under the same use. Afterwards the server must serve, or must have
   stopped with a message about its storage and serve again after a restart. No acknowledged write
   may be missing. Each fault takes about ten seconds. It needs Linux, strace and openssl.

@@ -4,10 +4,10 @@
  *
  *     | for files: 100 | for connections with a session: nine tenths | for the others: the rest |
  *
- * A connection is *anonymous* until its peer has asked for a session, has named itself as a server,
+ * A connection is *anonymous* until its peer has asked for a session, has named itself as a member,
  * or has logged in at the AdminServer. Anonymous connections may use whatever is free. When nothing
  * is, a new connection displaces the oldest anonymous one of the port that has the most. So a flood
- * displaces itself, and the other ports do not notice it.
+ * mostly displaces itself.
  */
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -50,7 +50,7 @@ const never = (): boolean => false;
 
 export class DescriptorBudget {
   /** By their TCP sockets. */
-  readonly #connections = new Map<Duplex, Connection>();
+  readonly #connections = new Map<Socket, Connection>();
 
   /**
    * For each port, the connections that may be anonymous, oldest first. They are asked only when
@@ -83,6 +83,7 @@ export class DescriptorBudget {
   accepted(tcp: Socket, port: BudgetedPort): void {
     this.#add(tcp, port);
 
+    // The search for the oldest drops those that have identified themselves, which may make room.
     const isFull = () => this.#candidateCount(port) > port.maxAnonymous;
     const oldest = isFull() ? this.#oldestAnonymous(port) : undefined;
     if (oldest !== undefined && isFull()) {
@@ -109,7 +110,7 @@ export class DescriptorBudget {
   }
 
   /** The server has closed its side. A peer that never closes the other one may be displaced. */
-  finished(socket: Duplex): void {
+  finished(socket: Socket): void {
     const connection = this.#connections.get(tcpSocketOf(socket));
     if (connection === undefined) return;
 
@@ -168,7 +169,7 @@ export class DescriptorBudget {
     const { remoteAddress = "", remotePort } = connection.tcp;
     logger({
       level: "warn",
-      message: `Closing the oldest anonymous connection to the ${name} port, because ${reason}`,
+      message: `Closing a connection to the ${name} port that has not identified itself: ${reason}`,
       data: { remote: { host: plainAddress(remoteAddress), port: remotePort } },
     });
 

@@ -56,7 +56,7 @@ export interface SocketsOptions {
   readonly bindRetries: number;
   /** The memory that the anonymous connections of each port may take (descriptor-budget.ts). */
   readonly anonymousBytes: number;
-  /** Whether the peer of this connection has asked for a session, or named itself as a server. */
+  /** Whether the peer of this connection has asked for a session, or named itself as a member. */
   readonly isIdentified: (socket: SocketId) => boolean;
   /** The host names or addresses of the ensemble's current members. */
   peerHosts?(): readonly string[];
@@ -93,6 +93,8 @@ const LINGER_MS = 10_000;
  */
 interface HostSocket extends Duplex {
   hostId: SocketId;
+  /** The TCP or TLS connection. For a WebSocket, that is not the stream itself. */
+  carrier: Socket;
   /** The error that closed the socket. */
   failure: string | undefined;
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
@@ -321,7 +323,7 @@ export class Sockets {
     socket.once("close", cancelTimer);
 
     descriptorBudget.opened(socket);
-    this.#adopt(id, socket, to);
+    this.#adopt(id, socket, socket, to);
   }
 
   /**
@@ -389,7 +391,7 @@ export class Sockets {
       return;
     }
 
-    descriptorBudget.finished(socket);
+    descriptorBudget.finished((socket as HostSocket).carrier);
     socket.end();
     // Further data from the other side is ignored, but must be read; otherwise its FIN would not be
     // noticed.
@@ -487,7 +489,7 @@ export class Sockets {
   #announce(port: ListenPort, stream: Duplex, carrier: Socket, tls: TlsPeer | null): void {
     const id = this.#nextAcceptedId;
     this.#nextAcceptedId += 2;
-    this.#adopt(id, stream, port);
+    this.#adopt(id, stream, carrier, port);
     descriptorBudget.identifyBy(carrier, () => this.#options.isIdentified(id));
 
     const remote = {
@@ -498,9 +500,10 @@ export class Sockets {
   }
 
   /** Makes a connection known under its number, until it closes. */
-  #adopt(id: SocketId, socket: Duplex, port: ListenPort): void {
+  #adopt(id: SocketId, socket: Duplex, carrier: Socket, port: ListenPort): void {
     const hostSocket = socket as HostSocket;
     hostSocket.hostId = id;
+    hostSocket.carrier = carrier;
     hostSocket.failure = undefined;
     hostSocket.lastInputTurn = 0;
     hostSocket.isForElection = port === "election";

@@ -4,7 +4,6 @@
  * use, so that `Sockets` can treat all kinds alike.
  */
 import type { Server, Socket } from "node:net";
-import type { Duplex } from "node:stream";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
 import { lookUpServer } from "./name-cache.ts";
 import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-receive-buffer.ts";
@@ -62,7 +61,7 @@ export function plainAddress(address: string): string {
   return address.startsWith("::ffff:") ? address.slice("::ffff:".length) : address;
 }
 
-/** The TCP socket below an accepted TLS socket. Any other stream is returned as it is. */
-export function tcpSocketOf<T extends Duplex>(socket: T): T | Socket {
+/** The TCP socket below an accepted TLS socket. A TCP socket is returned as it is. */
+export function tcpSocketOf(socket: Socket): Socket {
   return (socket as { _parent?: Socket | null })._parent ?? socket;
 }

@@ -230,7 +230,8 @@ export class DiskClient {
     if (input.type === "DISK_DONE") {
       operation.done(null, input);
     } else {
-      const message = `cannot ${verb} ${file} at offset ${offset}: ${input.message}`;
+      const place = verb === "list" ? "a data directory" : `${file} at offset ${offset}`;
+      const message = `cannot ${verb} ${place}: ${input.message}`;
       operation.done({ code: input.code, message, file, offset }, NO_RESULT);
     }
   }

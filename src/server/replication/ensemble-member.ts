@@ -314,10 +314,14 @@ export class EnsembleMember {
     if (!mayWait) this.#options.effects().push({ type: "socket.destroy", socket });
   }
 
-  /** Whether a server has named itself on this connection, and was admitted. */
+  /**
+   * Whether a member has named itself on this connection, and was admitted. Other ids do not count,
+   * because a peer can invent any number of them.
+   */
   knowsPeerOf(socket: number): boolean {
-    const isLearner = (this.learnerMaster?.handler(socket)?.sid ?? -1) !== -1;
-    return isLearner || this.#electionPort.channels.knowsPeerOf(socket);
+    const learner = this.learnerMaster?.handler(socket);
+    const peer = learner?.sid ?? this.#electionPort.channels.peerOf(socket);
+    return peer !== null && this.membership.knows(peer);
   }
 
   /** A connection that this server has opened is ready. */

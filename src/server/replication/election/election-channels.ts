@@ -281,9 +281,9 @@ export class ElectionChannels {
     this.#sockets.set(socket, { kind: "incoming", peer: null, sinceMs, address, decoder });
   }
 
-  /** Whether the server at the other end of this connection is known. */
-  knowsPeerOf(socket: number): boolean {
-    return (this.#sockets.get(socket)?.peer ?? null) !== null;
+  /** The server at the other end of this connection, once it has introduced itself. */
+  peerOf(socket: number): ServerId | null {
+    return this.#sockets.get(socket)?.peer ?? null;
   }
 
   /** Closes the connections whose introduction has not come in time. */
