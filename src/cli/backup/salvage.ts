@@ -25,6 +25,7 @@ import { beginHistory, firstZxidAfter } from "../../server/persistence/new-histo
 import { placed, setAside } from "../../server/persistence/set-aside.ts";
 import type { StorageConfig, StorageFailure } from "../../server/persistence/storage-facts.ts";
 import type { Database } from "../../server/tree/database.ts";
+import type { Lineage } from "../../server/tree/lineage.ts";
 import { lastKnownIn, verdictOn } from "./damage.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { runJob } from "./disk-calls.ts";
@@ -39,6 +40,8 @@ export interface Copy {
   readonly failure: StorageFailure | null;
   /** The part of the history that is whole. */
   readonly end: HistoryEnd;
+  /** Where its epochs have ended, as far as the files tell. */
+  readonly lineage: Lineage;
   /** The newest txn that the files mention, even if it lies behind damage. */
   readonly lastKnown: Zxid;
   readonly ensembleId: string | null;
@@ -70,6 +73,7 @@ export async function examine(
     directory,
     failure,
     end,
+    lineage: database.lineage,
     lastKnown: await lastKnownIn(directory, reach),
     ensembleId: ensembleId ?? epochFiles.ensembleId,
     voters: votersIn(epochFiles.epochMetadata),
@@ -149,22 +153,25 @@ async function compare(
   database: Database,
 ): Promise<{ readonly isOtherHistory: boolean; readonly loss: string | null }> {
   const { where, end, lastKnown } = copy;
-  const lastShared = database.lineage.lastUpTo(Math.min(lastKnown, best.end.lastZxid) as Zxid);
+  const lastShared = best.lineage.lastUpTo(Math.min(lastKnown, best.end.lastZxid) as Zxid);
 
   const findings = {
     lastTxn: await find(end.lastTxn, best, database),
     lastChange: await find(end.lastChange, best, database),
   };
+
+  // The zxids of one ensemble are enough to choose a copy. But only a txn that was found shows that
+  // nothing is lost: a copy that has run as an ensemble of one has the same id.
+  const relation = copy === best || end.lastZxid <= 0 ? "shared" : relationOf(findings, false);
   const areOfOneEnsemble = !areForeign(copy.ensembleId, best.ensembleId);
   const trustsZxids = mayTrustZxids([end.origin, best.end.origin], areOfOneEnsemble);
-  const relation =
-    copy === best || end.lastZxid <= 0 ? "shared" : relationOf(findings, trustsZxids);
+  const isOtherHistory = relation !== "shared" && relationOf(findings, trustsZxids) !== "shared";
 
-  if (relation === "shared") {
+  if (!isOtherHistory && lastShared < lastKnown) {
     const range = `after ${formatZxid(lastShared)}, up to ${formatZxid(lastKnown)}`;
-    const loss = lastShared < lastKnown ? `Lost: the transactions of ${where} ${range}.` : null;
-    return { isOtherHistory: false, loss };
+    return { isOtherHistory, loss: `Lost: the transactions of ${where} ${range}.` };
   }
+  if (relation === "shared") return { isOtherHistory, loss: null };
 
   // Whatever lies behind damage may be a change too.
   const changedUpTo = lastKnown > end.lastZxid ? lastKnown : end.changedUpTo;
@@ -174,25 +181,21 @@ async function compare(
     relation,
     lastShared,
   });
-  if (found === null) return { isOtherHistory: true, loss: null };
+  if (found === null) return { isOtherHistory, loss: null };
 
   const loss =
     `${found.isCertain ? "Lost" : "Perhaps lost"}: the history of ${where}, ` +
     `with changes of nodes up to ${formatZxid(found.upTo)}. ` +
-    `It is not a part of the history of ${best.where}, as far as the files show.`;
-  return { isOtherHistory: true, loss };
+    `The files do not show that it is a part of the history of ${best.where}.`;
+  return { isOtherHistory, loss };
 }
 
 /** Looks for the txn of a stamp in the tree and in the logs of the best copy. */
-async function find(
-  stamp: Stamp | null,
-  best: Copy,
-  { tree, lineage }: Database,
-): Promise<Finding> {
+async function find(stamp: Stamp | null, best: Copy, { tree }: Database): Promise<Finding> {
   if (stamp === null) return "unknown";
 
   const isInHistory =
-    stamp.zxid <= best.end.lastZxid && lineage.lastUpTo(stamp.zxid) === stamp.zxid;
+    stamp.zxid <= best.end.lastZxid && best.lineage.lastUpTo(stamp.zxid) === stamp.zxid;
   if (!isInHistory) return "unknown";
 
   let finding = findInTree(tree, stamp);
