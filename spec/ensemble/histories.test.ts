@@ -49,7 +49,7 @@ test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]
   ["standalone", "sameChanges", 5, "obeys"],
   ["standalone", "unproven", 9, "may lose"],
   ["standalone", null, 9, "may lose"],
-  ["restored", "unproven", 9, "obeys"],
+  ["restored", "unproven", 9, "may lose"],
   ["restored", "unproven", 4, "loses"],
   ["restored", "diverged", 9, "loses"],
 ])("a learner of the origin %s, %s up to %i, %s", ([origin, relation, upTo, expected]) => {

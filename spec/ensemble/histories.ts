@@ -4,7 +4,7 @@
  * (docs/decisions/0019-histories-are-compared.md). It keeps two promises:
  *
  * 1. Nothing that is done to a minority of the servers replaces the data of an intact majority.
- * 2. A server refuses to go on only if that could lose an acknowledged change of a node.
+ * 2. A server gives up its changes of nodes only if its leader has them, or its operator says so.
  *
  * Zab assumes that a zxid names one txn, because each epoch has one leader. Operators break this
  * assumption: every standalone server writes the zxids 1, 2, 3, and a copy of a directory goes on
@@ -77,7 +77,7 @@ export function hasNothingToKeep({ origin, lastZxid, changedUpTo }: HistoryEnd):
   return hasOnlyRunAlone && changedUpTo === ZERO_ZXID;
 }
 
-/** Whether no node has changed since the restore, so that the backup has all of this history. */
+/** Whether no node has changed since the restore, so that the tree is older than its epoch. */
 export function isOnlyRestored({
   origin,
   lastZxid,
@@ -226,11 +226,7 @@ export function lossBy(replacement: Replacement): Loss | null {
   // leader has found may not be the last one.
   const hasUnnamedChange = (own.lastChange?.zxid ?? ZERO_ZXID) < upTo;
   const isUnproven = relation === "unproven" || (relation === "sameChanges" && hasUnnamedChange);
-
-  // Nobody can tell whether the leader has these changes. A restored server takes that risk,
-  // because its backup still has them. Every other server refuses.
-  const isInDoubt = isUnproven && !isOnlyRestored(own);
-  return isInDoubt ? { after: null, upTo, isCertain: false } : null;
+  return isUnproven ? { after: null, upTo, isCertain: false } : null;
 }
 
 /** A TRUNC or SNAP that does not say which of the learner's txns its sender lacks. */

@@ -94,8 +94,9 @@ export function restoreRoutes({
 
 /** Parses the snapshot as its chunks arrive, while the server continues to serve. */
 async function readTree(request: IncomingMessage, config: ServerConfig): Promise<Database> {
+  // A restore needs the digest, even if this server keeps none.
   const database = new Database({
-    digest: config.digestEnabled,
+    digest: true,
     extendedTypes: config.extendedTypesEnabled,
   });
   const parser = new SnapshotParser(database);

@@ -10,11 +10,14 @@ import {
   type Stamp,
 } from "../../../spec/ensemble/histories.ts";
 import { counterOf, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { required } from "../../common/assert.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { decodeTxn, sessionOfEntry, timeOfEntry } from "../../common/protocol/txn.ts";
 import { type DataTree, nodesBelow } from "../tree/data-tree.ts";
 import { CONFIG_PATH, type Database } from "../tree/database.ts";
 import { changesNodes } from "../tree/lineage.ts";
+import { QUOTA_PATH } from "../tree/quota.ts";
+import { CTIME, CZXID } from "../tree/store/znode-records.ts";
 import type { LogFile } from "./file-names.ts";
 import type { Job, Reader } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
@@ -24,8 +27,33 @@ export function stampOf(zxid: Zxid, entry: Buffer): Stamp {
   return { zxid, timeMs: timeOfEntry(entry), sessionId: sessionOfEntry(entry) };
 }
 
+/** Every tree has this node, and no txn creates it. So its czxid and ctime are free for a stamp. */
+const RESTORE_STAMP_PATH = QUOTA_PATH;
+
+/**
+ * Gives the beginning of a restored history a stamp, as a txn has one. A leader can then show that
+ * it continues the same tree, although no log says so. The tree's digest takes the place of the
+ * time, because each server is restored at another moment.
+ */
+export function stampRestore({ tree, store, digest }: Database, zxid: Zxid): void {
+  const node = required(tree.get(RESTORE_STAMP_PATH), "Every tree has the node for quotas.");
+  store.setLong(node, CZXID, zxid);
+  store.setLong(node, CTIME, required(digest, "A tree that is restored has a digest.").lo);
+}
+
+/** The stamp of the restore that has begun a history at this zxid; null if none has. */
+function restoreStampAt(tree: DataTree, zxid: Zxid): Stamp | null {
+  const node = tree.get(RESTORE_STAMP_PATH);
+  if (node === undefined || zxid === ZERO_ZXID || tree.czxid(node) !== zxid) return null;
+
+  return { zxid, timeMs: tree.ctime(node), sessionId: null };
+}
+
 /** What a tree shows of a stamp. It can confirm one, if the node has not been written since. */
 export function findInTree(tree: DataTree, stamp: Stamp): Finding {
+  const restore = restoreStampAt(tree, stamp.zxid);
+  if (restore !== null) return compareStamps(stamp, restore);
+
   const node = stamp.path === undefined ? undefined : tree.get(stamp.path);
   if (node === undefined) return "unknown";
 
@@ -52,7 +80,7 @@ export function* readHistoryEnd(
   { origin, lastZxid }: { readonly origin: Origin; readonly lastZxid: Zxid },
 ): Job<HistoryEnd> {
   const inTree = lastChangeIn(database.tree);
-  let lastTxn: Stamp | null = null;
+  let lastTxn = restoreStampAt(database.tree, lastZxid);
   let inLogs: Stamp | null = null;
 
   for (const file of logs.toReversed()) {

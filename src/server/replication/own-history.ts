@@ -344,7 +344,8 @@ function restoredNotice({ lastZxid }: HistoryEnd, config: ServerConfig): string 
   return (
     `This server has a restored history, at ${formatZxid(lastZxid)}. The ensemble continues from ` +
     "it only if a majority of the servers is restored. If the other servers have a leader with " +
-    "their earlier data, this server takes that data instead. Under a leader that is Apache " +
-    `ZooKeeper, you must stop it for that, and run: ${commandFor(config, "rejoin")}`
+    "their earlier data, this server takes that data instead, provided that the leader can show " +
+    "that it has all restored changes. Apache ZooKeeper never can. To take the leader's data " +
+    `in any case, stop this server and run: ${commandFor(config, "rejoin")}`
   );
 }

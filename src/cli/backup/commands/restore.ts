@@ -98,7 +98,7 @@ export async function restore(backup: string, options: Options): Promise<number>
     if (options.separateEnsemble === undefined) {
       printLine(
         "An ensemble continues from this tree only if you restore all its servers before you " +
-          "start one. A restored server that finds the others running joins them, and takes " +
+          "start one. A restored server that finds the others running may join them, and take " +
           "their data instead. For a test server, prevent that with --separate-ensemble.",
       );
     }
