@@ -77,6 +77,9 @@ export class Installation {
   /** What the intact members have acknowledged. */
   acknowledged = EMPTY;
 
+  /** How often servers have lost their data, have got older data, or have run apart. */
+  mistakes = 0;
+
   /** How often a restore, a salvage or a cut has begun a history with a late epoch. */
   lateEpochs = 0;
 
@@ -276,7 +279,7 @@ export class Installation {
   async bringUp(): Promise<Outcome> {
     for (let round = 0; round < MAX_ROUNDS_OF_ADVICE; round++) {
       const observations = await this.#startMembers();
-      const served = judge(observations, this.acknowledged);
+      const served = judge(observations, this.mistakes);
       if (served !== null && this.lateEpochs === 1) checkRestoredMajority(observations, served);
 
       const idle = this.members.filter((_, at) => observations[at]!.serves === null);
@@ -309,6 +312,11 @@ export class Installation {
       if (pauseMs > 0 && members.some(({ isRunning }) => !isRunning)) areTogether = false;
     }
     await this.untilSettled(members);
+
+    // A leader may have been found at the last moment, and the others must have time to meet it.
+    const running = members.filter(({ isRunning }) => isRunning);
+    const states = await Promise.all(running.map((host) => host.serves()));
+    if (states.includes(true) && states.includes(false)) await this.untilSettled(members);
 
     const observations: Observation[] = [];
     for (const host of members) {
@@ -343,10 +351,13 @@ export class Installation {
     this.acknowledged = served;
     this.#intact.clear();
     for (const host of serving) {
-      // A server that was behind may have been sent a tree, and no txns.
+      // A server that was behind or has run apart may have been sent a tree, and no txns.
       const before = this.contentOf(host);
       const lacksOldLogs =
-        before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged";
+        before.lacksOldLogs ||
+        before.atLeast !== served ||
+        before.kind === "damaged" ||
+        host.output.includes("code=HISTORY_REPLACED");
 
       const history = {
         atLeast: served,
@@ -420,9 +431,7 @@ export class Installation {
       );
     }
 
-    const lost = contents.find(
-      ({ kind, atLeast }) => kind !== "restored" && !includes(salvaged, atLeast),
-    );
+    const lost = contents.find(({ atLeast }) => !includes(salvaged, atLeast));
     if (lost !== undefined && !/lost: /i.test(answer.output)) {
       throw new Violation("NoLostWrite", `salvage drops ${describe(lost.atLeast)} without a word`);
     }

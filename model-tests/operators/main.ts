@@ -1,6 +1,6 @@
 /**
  * `npm run check -- operators`: generates what operators do with the files of their servers, and
- * checks that no write is lost and no server refuses without need.
+ * checks that no write is lost, and that all servers come to serve again.
  */
 import { randomInt } from "node:crypto";
 import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
@@ -13,8 +13,8 @@ const command = commandLine(
   "npm run check -- operators",
   `Generates sequences of what operators do: copy, restore, link, purge, remove, move, grow,
   shrink, clone, and our commands. The check knows what each directory holds. A sequence fails if
-  a write is lost, if a server refuses to start without need, or if the advice in a message does
-  not help.
+  a write is lost, or if the advice in a message does not help. Until the operator's second mistake,
+  it also fails if a server refuses without need.
 
   Exit code: 0 all sequences have passed, 1 one has failed, 2 wrong usage.`,
 )

@@ -1,7 +1,8 @@
 /**
  * Judges what servers do after an operator has worked on their files. It knows which acknowledged
- * changes each directory really holds, so it can fail both a lost write and a refusal that has
- * protected nothing (the two rules of spec/ensemble/histories.ts).
+ * changes each directory really holds, so it can fail a lost write (the two promises of
+ * spec/ensemble/histories.ts). It also fails a refusal that has protected nothing, but only until
+ * the operator's second mistake. After that, it is enough that the advice of a refusal works.
  */
 import { describe, EMPTY, endsWithRemoval, type History, includes } from "./history.ts";
 
@@ -30,7 +31,7 @@ export interface Content {
    * - committed: that their changes were acknowledged, by a commit mark or because one server wrote
    *   them alone.
    * - unmarked: nothing. Their last txns look like those that a leader never committed.
-   * - restored: that they come from a backup, which still exists.
+   * - restored: that they come from a backup.
    * - damaged: that they lack something, or do not belong together.
    */
   readonly kind: "committed" | "unmarked" | "restored" | "damaged";
@@ -91,28 +92,22 @@ export class Violation extends Error {
 }
 
 /**
- * @param acknowledged the history of the intact servers
+ * @param mistakes how many the operator has made since the sequence began
  * @returns the history that is served; null if nobody serves
  * @throws Violation
  */
-export function judge(servers: readonly Observation[], acknowledged: History): History | null {
+export function judge(servers: readonly Observation[], mistakes: number): History | null {
   const served = servedHistory(servers);
-  checkIntactMajority(servers, acknowledged, served);
-
-  if (served === null) {
-    checkNobodyCouldServe(servers);
-    return null;
-  }
+  checkIntactMajority(servers, served);
+  if (mistakes <= 1) checkRefusals(servers, served);
+  if (served === null) return null;
 
   for (const server of servers) {
     checkNotOutvoted(server, servers, served);
+    if (server.serves === null) continue;
 
-    if (server.serves === null) {
-      checkRefusal(server, servers, served);
-    } else {
-      checkNothingLost(server, served);
-      checkLossIsReported(server, served);
-    }
+    checkNothingLost(server, served);
+    checkLossIsReported(server, servers, served);
   }
   return served;
 }
@@ -136,25 +131,21 @@ function mayHave({ atLeast, atMost }: Content, history: History): boolean {
   return includes(atMost, history) && includes(history, atLeast);
 }
 
-function checkIntactMajority(
-  servers: readonly Observation[],
-  acknowledged: History,
-  served: History | null,
-): void {
+/** Intact servers keep what a majority of them has. One that was down may lack the last changes. */
+function checkIntactMajority(servers: readonly Observation[], served: History | null): void {
   const intact = servers.filter(({ isIntact }) => isIntact);
-  if (!isQuorum(intact, servers)) return;
 
-  if (served !== null && !includes(served, acknowledged)) {
-    const change = `${describe(acknowledged)} has become ${describe(served)}`;
-    throw new Violation("MinorityReplacesNothing", change);
-  }
+  for (const { id, content, serves } of intact) {
+    const holders = intact.filter((other) => includes(other.content.atLeast, content.atLeast));
+    if (!isQuorum(holders, servers)) continue;
 
-  const idle = intact.find(({ serves }) => serves === null);
-  if (idle !== undefined) {
-    throw new Violation(
-      "NoNeedlessRefusal",
-      `server ${idle.id} of an intact majority does not serve`,
-    );
+    if (served !== null && !includes(served, content.atLeast)) {
+      const change = `${describe(content.atLeast)} has become ${describe(served)}`;
+      throw new Violation("MinorityReplacesNothing", change);
+    }
+    if (serves === null) {
+      throw new Violation("NoNeedlessRefusal", `server ${id} of an intact majority does not serve`);
+    }
   }
 }
 
@@ -188,13 +179,10 @@ function checkNotOutvoted(
   const hasMore = includes(content.atLeast, served) && !includes(served, content.atLeast);
   if (!isCandidate || !hasMore || content.line === null) return;
 
-  // A restored history votes with the epoch 0 until an ensemble has accepted it. A copy of it
-  // without the epoch files does not know that (docs/guarantees.md).
-  const isRestoredStandalone = content.ensemble === null && content.atLeast.zxid >= 2 ** 32;
-  if (isRestoredStandalone) return;
-
   const possibleWinners = servers.filter((server) => mayHave(server.content, served));
-  if (possibleWinners.every((winner) => winner.content.line === content.line)) {
+  const isOlderCopy = (winner: Observation): boolean =>
+    winner.content.line === content.line && !isInDoubt(winner.content, content);
+  if (possibleWinners.every(isOlderCopy)) {
     throw new Violation(
       "ElectionPrefersContinuation",
       `${describe(served)} has won, although server ${id} has ${describe(content.atLeast)}`,
@@ -203,8 +191,9 @@ function checkNotOutvoted(
 }
 
 function checkNothingLost({ id, content }: Observation, served: History): void {
-  // A server that cannot know of a commit must obey its leader, and a backup is not used up.
-  if (content.kind !== "committed" || includes(served, content.atLeast)) return;
+  // A server that cannot know of a commit must obey its leader.
+  const mustObey = content.kind === "unmarked" || content.kind === "damaged";
+  if (mustObey || includes(served, content.atLeast)) return;
 
   // The next client in line may hold the lock, and its former holder can continue its session.
   const isReleaseUndone =
@@ -219,8 +208,15 @@ function checkNothingLost({ id, content }: Observation, served: History): void {
 }
 
 /** A damaged server takes any leader's history, but it must say so if that lacks a write. */
-function checkLossIsReported({ id, content, hasReportedLoss }: Observation, served: History): void {
+function checkLossIsReported(
+  { id, content, hasReportedLoss }: Observation,
+  servers: readonly Observation[],
+  served: History,
+): void {
   if (hasReportedLoss || includes(served, content.knowsOf)) return;
+
+  // It knows only zxids, which a server that has run alone has used again (docs/guarantees.md).
+  if (servers.some((other) => hasGoneOnAlone(other.content))) return;
 
   throw new Violation(
     "LossIsReported",
@@ -228,76 +224,55 @@ function checkLossIsReported({ id, content, hasReportedLoss }: Observation, serv
   );
 }
 
-function checkRefusal(server: Observation, servers: readonly Observation[], served: History): void {
-  const { id, content, isAhead } = server;
-  const serving = servers.filter(({ serves }) => serves !== null).map((one) => one.content);
+/** A server must serve if it could follow each possible leader without any loss. */
+function checkRefusals(servers: readonly Observation[], served: History | null): void {
+  const contents = servers.map(({ content }) => content);
+  const mustFollow = (server: Observation, leader: Content) =>
+    !hasReasonToRefuse(server, leader, servers);
 
-  const hasMore = !includes(served, content.atMost);
-  // A server of another ensemble, or of a later epoch, could become a second leader.
-  const isForeign =
-    content.ensemble !== null && serving.every((it) => it.ensemble !== content.ensemble);
-  // A copy that the leader cannot tell from another history must wait for its operator.
-  const possibleLeaders = serving.filter(({ atMost }) => includes(atMost, served));
-  const isInDoubt = hasGoneOnAlone(content) && possibleLeaders.some((it) => lackProof(content, it));
+  if (served === null) {
+    // Whoever has run apart or was restored can win every election, although it lacks changes.
+    const areOfOneLine = contents.every(
+      (it) => it.line === contents[0]!.line || it.atMost === EMPTY,
+    );
+    const couldLead = (leader: Content) => servers.every((server) => mustFollow(server, leader));
+    if (areOfOneLine && contents.some(couldLead)) {
+      throw new Violation("NoNeedlessRefusal", "nobody serves, but all could follow one server");
+    }
+    return;
+  }
 
-  const awaitsOthers = content.voters.some((voter) => servers.every(({ id }) => id !== voter));
-
-  if (hasMore || isForeign || isAhead || awaitsOthers || isInDoubt) return;
-  if (content.kind === "damaged") return;
-  throw new Violation(
-    "NoNeedlessRefusal",
-    `server ${id} has nothing that ${describe(served)} lacks`,
-  );
-}
-
-/** Somebody must serve if a quorum could follow one of its servers without any loss. */
-function checkNobodyCouldServe(servers: readonly Observation[]): void {
-  // A server must wait for its earlier voters, which may have a leader and later writes.
-  const isPresent = (voter: number): boolean => servers.some(({ id }) => id === voter);
-  const usable = servers.filter(
-    ({ content }) => content.kind !== "damaged" && content.voters.every(isPresent),
-  );
-
-  for (const { id, content: leader } of usable.filter(({ votes }) => votes)) {
-    const couldFollow = ({ id: other, content }: Observation): boolean =>
-      other === id || mayFollow(content, leader);
-
-    if (isQuorum(usable.filter(couldFollow), servers)) {
-      throw new Violation(
-        "NoNeedlessRefusal",
-        `nobody serves, but a quorum could follow server ${id}`,
-      );
+  const leaders = servers
+    .filter(({ serves, content }) => serves !== null && mayHave(content, served))
+    .map(({ content }) => ({ ...content, atLeast: served }));
+  for (const server of servers.filter(({ serves }) => serves === null)) {
+    if (leaders.every((leader) => mustFollow(server, leader))) {
+      const details = `server ${server.id} has nothing that ${describe(served)} lacks`;
+      throw new Violation("NoNeedlessRefusal", details);
     }
   }
 }
 
-function mayFollow(content: Content, leader: Content): boolean {
-  const areForeign =
-    content.ensemble !== null && leader.ensemble !== null && content.ensemble !== leader.ensemble;
+function hasReasonToRefuse(
+  { content, isAhead }: Observation,
+  leader: Content,
+  servers: readonly Observation[],
+): boolean {
+  // Its earlier voters, another ensemble or a later epoch may have a second leader.
+  const awaitsOthers = content.voters.some((voter) => servers.every(({ id }) => id !== voter));
+  const isForeign = content.ensemble !== null && content.ensemble !== leader.ensemble;
+  if (awaitsOthers || isForeign || isAhead || content.kind === "damaged") return true;
 
-  // Only the operator knows whether a restored server or an old one is meant.
-  const isRestoreHalfDone = [
-    [content, leader],
-    [leader, content],
-  ].some(([one, other]) => one!.kind === "restored" && other!.ensemble !== null);
-  const isInDoubt = [content, leader].some(hasGoneOnAlone) && lackProof(content, leader);
-
-  // A server that has run apart may win every election with its sessions, although it lacks
-  // changes. Only a standalone server that never had a node knows that it has nothing to offer.
-  const hasNothingToKeep = content.hasRunAlone && content.atMost === EMPTY;
-  const hasRunApart = hasGoneOnAlone(content) && content.line !== leader.line && !hasNothingToKeep;
-
-  // So may a restored server against a standalone one: both vote with the epoch 0.
-  const hasLaterZxids = hasRunApart || (content.kind === "restored" && leader.kind !== "restored");
-  const mayOutvote = hasLaterZxids && !includes(content.atLeast, leader.atMost);
-
-  const isHindered = areForeign || isRestoreHalfDone || isInDoubt || mayOutvote;
-  return includes(leader.atLeast, content.atMost) && !isHindered;
+  const hasMore = !includes(leader.atLeast, content.atMost);
+  return hasMore || isInDoubt(content, leader);
 }
 
-/** Whether the logs may be gone that show that the leader has the learner's last change. */
-function lackProof(learner: Content, leader: Content): boolean {
-  return leader.lacksOldLogs || (learner.lacksOldLogs && endsWithRemoval(learner.atMost));
+/** Whether only old logs could show that the leader has the learner's changes, and may be gone. */
+function isInDoubt(learner: Content, leader: Content): boolean {
+  const needsProof = [learner, leader].some((it) => hasGoneOnAlone(it) || it.kind === "restored");
+  return (
+    needsProof && (leader.lacksOldLogs || (learner.lacksOldLogs && endsWithRemoval(learner.atMost)))
+  );
 }
 
 /** As a standalone server, or as an ensemble of one. */

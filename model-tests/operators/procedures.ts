@@ -14,6 +14,8 @@ export interface Procedure {
   readonly weight: number;
   /** Whether it uses our commands or follows our advice, which Apache ZooKeeper does not have. */
   readonly needsCommands?: true;
+  /** Whether servers lose their data by it, or get older data. Running alone is a mistake too. */
+  readonly isMistake?: true;
   /** Whether it can be done now; by default, always. */
   isPossible?(installation: Installation): boolean;
   run(installation: Installation): Promise<void>;
@@ -181,6 +183,8 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
       `with ${sessions} sessions and ${changes} changes`,
   );
 
+  installation.mistakes++;
+
   // A member does not run without the others, unless the operator insists.
   await installation.stop([host]);
   const before = installation.contentOf(host);
@@ -199,6 +203,13 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   for (let count = 1; count < sessions; count++) await installation.historyAt(host);
   const written = await installation.writeTo([host], found, changes);
   await installation.stop([host]);
+
+  // Members that have no leader find an ensemble of one, and may learn its changes.
+  const leaderless = installation.workingMembers.length === 0 ? installation.members : [];
+  for (const other of leaderless.filter(({ isRunning }) => isRunning && isEnsembleOfOne)) {
+    const mayHaveFollowed = includes(written, installation.contentOf(other).atMost);
+    if (mayHaveFollowed) installation.learn(other, { atMost: written });
+  }
 
   const ensemble =
     before.ensemble ?? (isEnsembleOfOne ? -host.id - 10 * installation.steps.length : null);
@@ -328,6 +339,7 @@ export const PROCEDURES: readonly Procedure[] = [
   },
   {
     name: "put a copy back",
+    isMistake: true,
     weight: 4,
     isPossible: (installation) => plainCopies(installation).length > 0,
     async run(installation) {
@@ -343,6 +355,7 @@ export const PROCEDURES: readonly Procedure[] = [
   },
   {
     name: "zoetrope restore",
+    isMistake: true,
     weight: 3,
     needsCommands: true,
     isPossible: ({ copies }) => copies.length > 0,
@@ -393,6 +406,7 @@ export const PROCEDURES: readonly Procedure[] = [
   },
   {
     name: "replace a disk",
+    isMistake: true,
     weight: 1,
     isPossible: (installation) => !isStandalone(installation),
     async run(installation) {
@@ -423,6 +437,7 @@ export const PROCEDURES: readonly Procedure[] = [
   },
   {
     name: "damage",
+    isMistake: true,
     weight: 1,
     needsCommands: true,
     isPossible: isAtRest,
@@ -491,6 +506,7 @@ export const PROCEDURES: readonly Procedure[] = [
   },
   {
     name: "salvage one member",
+    isMistake: true,
     weight: 1,
     needsCommands: true,
     isPossible: (installation) => isAtRest(installation) && !isStandalone(installation),

@@ -69,6 +69,7 @@ export async function runSequence(site: Site, options: SequenceOptions): Promise
         if (procedure === undefined) break;
 
         procedures.add(procedure.name);
+        if (procedure.isMistake) installation.mistakes++;
         await procedure.run(installation);
         await installation.meanwhile(0);
       }

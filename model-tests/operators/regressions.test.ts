@@ -1,0 +1,54 @@
+/** Sequences that have failed once, and a case that the generator does not reach. */
+import { expect, test } from "vitest";
+import { Installation } from "./installation.ts";
+import { runSequence, settingsOf } from "./sequence.ts";
+import { simulatedSite } from "./simulated-site.ts";
+
+const SEEDS_BY_SUBJECT = {
+  "a salvaged server keeps its tree among foreign ones": [813044, 822035, 41000130],
+  "salvage names the history that it drops": [41000101, 41000769, 41000915],
+  "a refusal after several mistakes has advice that works": [812015, 821056, 270102126],
+  "a server that was down is no copy of the last write": [811000],
+  "a member without a leader may follow an ensemble of one": [653070023],
+  "a leader is found at the last moment": [41000232],
+  "a server that has run alone has used the lost zxids again": [41000405],
+  "a server whose tree was replaced has no old logs": [41001446],
+};
+
+const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
+  seeds.map((seed) => ({ subject, seed })),
+);
+
+test.for(CASES)("$subject (seed $seed)", async ({ seed }) => {
+  await using site = simulatedSite(seed, settingsOf(seed));
+  const { failure } = await runSequence(site, { seed, episodes: 5 });
+  expect(failure).toBeNull();
+});
+
+test("a restored server that starts late joins, although its nodes have changed since", async () => {
+  await using site = simulatedSite(1, settingsOf(1));
+  const installation = new Installation(site, 1);
+  const hosts = site.hosts.slice(0, 3);
+  const write = (data: string) => installation.withClient(hosts[0]!, (zk) => zk.setData("/", data));
+
+  installation.configure(hosts);
+  await installation.bringUp();
+  await write("in the backup");
+  await site.sleep(1000);
+  const backup = await installation.commands.backup(hosts[0]!);
+
+  await installation.stop(hosts);
+  for (const host of hosts) {
+    installation.wipe(host);
+    await installation.commands.restore(host, backup);
+  }
+
+  for (const host of hosts.slice(0, 2)) host.start(installation.config);
+  await installation.untilSettled(hosts);
+  await write("after the restore");
+
+  const late = hosts[2]!;
+  late.start(installation.config);
+  await installation.untilSettled(hosts);
+  expect(await late.serves(), late.output).toBe(true);
+});
