@@ -8,3 +8,6 @@ const SEEDS = testSeeds(Number(process.env["HOSTILE_SEEDS"] ?? 100), FIRST_SEED)
 describe.for(Object.entries(runs))("%s", ([, run]) => {
   test.each(SEEDS)("repeat with TEST_SEED=%i HOSTILE_SEEDS=1", run);
 });
+
+test("a replaced leader that still serves has not lost the writes of its successor", () =>
+  runs.damagedFiles(5550056));

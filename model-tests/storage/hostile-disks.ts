@@ -10,6 +10,7 @@
 import assert from "node:assert/strict";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { StorageHarness } from "../../harness/in-memory/storage-harness.ts";
+import { epochOf, type Zxid } from "../../spec/vocabulary.ts";
 import type { Database } from "../../src/server/tree/database.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
@@ -31,6 +32,8 @@ class Run {
   readonly victim: SimServer;
   /** The paths of the nodes whose creation was acknowledged. */
   readonly acknowledged: string[] = [];
+  /** For each of these paths, the epoch in which that was. */
+  readonly #epochs = new Map<string, number>();
   /** The victim's disk at earlier times. */
   readonly volumes: FakeDisk[] = [];
   #writes = 0;
@@ -110,10 +113,23 @@ class Run {
 
     const zk = this.ensemble.client({ servers: `${server.name}:2181` });
     const paths = Array.from({ length: this.random.int(1, 6) }, () => `/n${this.#writes++}`);
-    const created = paths.map(async (path) =>
-      this.acknowledged.push(await zk.create(path, "x".repeat(900))),
-    );
+    const created = paths.map(async (path) => {
+      this.acknowledged.push(await zk.create(path, "x".repeat(900)));
+      this.#epochs.set(path, epochOf(Number(zk.lastZxid) as Zxid));
+    });
     void Promise.allSettled(created).then(() => zk.close());
+  }
+
+  /**
+   * Asserts that each serving server has the writes of its own epoch and of all earlier ones. A
+   * leader that was replaced goes on answering reads until it notices that, as in Apache ZooKeeper.
+   */
+  expectServingKept(): void {
+    for (const { name, server } of this.ensemble.serving()) {
+      const { currentEpoch } = server!.member.peer.context;
+      const due = this.acknowledged.filter((path) => this.#epochs.get(path)! <= currentEpoch);
+      expectIn(server!.database, due, name);
+    }
   }
 
   /** Asserts that all servers serve, and that each has every acknowledged write. */
@@ -150,9 +166,7 @@ export async function damagedFiles(seed: number): Promise<void> {
     .slice(0, random.pick([1, 1, 4]));
 
   await run.rounds([1, 2, 2, 3], () => {
-    for (const { name, server } of ensemble.serving()) {
-      expectIn(server!.database, run.acknowledged, name);
-    }
+    run.expectServingKept();
 
     const area = random.pick(["log", "log", "snap"] as const);
     const files = [...victim.disk.files(area)].filter(([name]) => /^(log|snapshot)\./.test(name));
