@@ -89,10 +89,10 @@ const STATIC: readonly Check[] = [
 
 /**
  * The cases of `crowds` that take turns in its short form. Each takes seconds, and passes on a slow
- * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets some
- * of these seeds, and some of the named cases.
+ * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets one
+ * of these seeds, each of which has a failover or a slow disk, and some of the named cases.
  */
-const SHORT_CROWD_SEEDS = [1, 3, 6, 8, 12];
+const SHORT_CROWD_SEEDS = [37, 186, 346, 629, 651, 707, 865, 885];
 const SHORT_CROWDS = [
   "watch-storm",
   "large-value-herd",

@@ -76,6 +76,7 @@ interface MemoryLimit {
 
 export type HarmKind =
   | "ended server"
+  | "no recovery"
   | "election"
   | "memory"
   | "long wait"
@@ -89,17 +90,7 @@ export interface KnownFault {
 
   /** Any other harm still fails the check. */
   readonly causes: readonly HarmKind[];
-
-  /** If set, the fault explains that harm only if a server has logged these words. */
-  readonly warning?: string;
 }
-
-/** A price of leases, which docs/deviations.md names. An ensemble short of CPU time may pay it. */
-export const LATE_LEASES: KnownFault = {
-  what: "If busy servers take seconds to confirm leases, they send clients away.",
-  causes: ["bystanders lost connections", "crowd lost connections"],
-  warning: "clients are disconnected, because",
-};
 
 /** What makes the servers' machine weaker than the one on which the check runs. */
 export interface Machine {
@@ -138,6 +129,9 @@ export interface Case extends Machine {
   readonly memoryLimit: MemoryLimit;
 
   readonly knownFault?: KnownFault | undefined;
+
+  /** Whether the sizing guide asks for longer timeouts than the clients have (sizing.ts). */
+  readonly isOversized?: boolean;
 
   /** How long after the load its consequences, such as closing connections, still count. */
   readonly settleMs: number;

@@ -1,27 +1,20 @@
 /** Finds the cases of the check `crowds` by their names. */
 
-import { type Case, LATE_LEASES } from "./case.ts";
+import type { Case } from "./case.ts";
 import { COSTS, caseOfCost } from "./costs/index.ts";
 import { drawCrowd } from "./crowd.ts";
 import { caseOfCrowd } from "./crowd-load.ts";
 import { NAMED_CROWDS } from "./named-crowds.ts";
+import { isWithinRule } from "./sizing.ts";
 
 export const NAMED_CASES: readonly Case[] = [
   ...Object.entries(NAMED_CROWDS).map(([name, crowd]) => caseOfCrowd(name, crowd)),
   ...COSTS.map(caseOfCost),
 ];
 
-/** Servers that are not throttled must confirm the leases of this many clients in time. */
-const MODEST_CROWD = 1000;
-
 export function caseOfSeed(seed: number): Case {
   const crowd = drawCrowd(seed);
-
-  // Only a lack of CPU time excuses late leases. A slow disk does not, because a confirmation needs
-  // no disk. And a standalone server needs no confirmation.
-  const mayLackCpu = crowd.cpuShare !== undefined || crowd.clients > MODEST_CROWD;
-  const isMarked = crowd.servers > 1 && mayLackCpu;
-  return caseOfCrowd(`seed-${seed}`, isMarked ? { ...crowd, knownFault: LATE_LEASES } : crowd);
+  return { ...caseOfCrowd(`seed-${seed}`, crowd), isOversized: !isWithinRule(crowd) };
 }
 
 /** A drawn crowd has a name too, such as `seed-7`. */

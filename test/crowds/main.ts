@@ -6,7 +6,6 @@
  */
 
 import { straceLacks } from "../../harness/processes/disk/strace.ts";
-import { apacheClassPath } from "../../harness/processes/installed.ts";
 import { peerOption, type System, systemOf } from "../../harness/processes/system.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -14,7 +13,7 @@ import { BYSTANDER_TIMEOUT_MS, type Case, MAX_WAIT_MS } from "./case.ts";
 import { caseOfSeed, findCase, NAMED_CASES } from "./cases.ts";
 import { range } from "./costs/cost.ts";
 import { runCase } from "./run-case.ts";
-import { isNoWorse, judge, type Observation, summarize, type Verdict } from "./verdict.ts";
+import { judge, summarize, type Verdict } from "./verdict.ts";
 
 const COMMAND = "npm run check -- crowds";
 
@@ -29,10 +28,11 @@ const command = commandLine(
   also fails if a bystander waits for two thirds of its session timeout (${MAX_WAIT_MS} ms), or
   for ${BYSTANDER_TIMEOUT_MS} ms for a new session.
 
-  Besides ok and FAIL, there are two results that do not fail the check. KNOWN: the case did only
+  Besides ok and FAIL, there are three results that do not fail the check. KNOWN: the case did only
   the harm of a known fault, which --list describes. UNJUDGED: in two attempts, the machine was so
-  overloaded that it may have caused the harm. A case with throttled servers is also UNJUDGED if
-  it does as bad a harm to the clients of Apache ZooKeeper.
+  overloaded that it may have caused the harm. OVERSIZED: a drawn crowd needs longer timeouts than
+  its clients have, according to the sizing guide. It has cost time, connections, sessions or a
+  leader, but all answers were right, and all servers have recovered.
 
   Without names and without --runs, all named cases run. That takes 25 minutes.
 
@@ -74,26 +74,28 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   const namesByResult: Record<Verdict["result"], string[]> = {
     ok: [],
     KNOWN: [],
+    OVERSIZED: [],
     UNJUDGED: [],
     FAIL: [],
   };
   for (const [index, testCase] of cases.entries()) {
     print(`\n[${index + 1}/${cases.length}] ${testCase.name}: ${testCase.what}`);
 
-    let outcome = await attempt(testCase, system, { logs });
-    if (outcome.result === "UNJUDGED") outcome = await attempt(testCase, system, { logs });
-
-    const isThrottled = testCase.cpuShare !== undefined && system.kind === "zoetrope";
-    const isExcused =
-      isThrottled &&
-      outcome.result === "FAIL" &&
-      (await overloadsApacheToo(testCase, outcome.observation));
-    namesByResult[isExcused ? "UNJUDGED" : outcome.result].push(testCase.name);
+    let result = await attempt(testCase, system, { logs });
+    if (result === "UNJUDGED") result = await attempt(testCase, system, { logs });
+    namesByResult[result].push(testCase.name);
   }
 
-  const { ok, KNOWN: known, UNJUDGED: unjudged, FAIL: failed } = namesByResult;
+  const {
+    ok,
+    KNOWN: known,
+    OVERSIZED: oversized,
+    UNJUDGED: unjudged,
+    FAIL: failed,
+  } = namesByResult;
   print(`\n${ok.length} of ${cases.length} cases did no harm.`);
   if (known.length > 0) print(`Showed a known fault: ${known.join(" ")}`);
+  if (oversized.length > 0) print(`Too large for their timeouts: ${oversized.join(" ")}`);
   if (unjudged.length > 0) print(`Not judged, on an overloaded machine: ${unjudged.join(" ")}`);
   if (failed.length > 0) print(`Failed: ${failed.join(" ")}`);
 
@@ -105,7 +107,7 @@ async function attempt(
   testCase: Case,
   system: System,
   { logs }: { readonly logs: boolean | undefined },
-): Promise<{ readonly result: Verdict["result"]; readonly observation: Observation }> {
+): Promise<Verdict["result"]> {
   const outcome = await runCase(testCase, system);
   if (logs) print(outcome.observation.logs);
 
@@ -124,15 +126,7 @@ async function attempt(
   }
   for (const note of notes) print(`      ${note}`);
 
-  return { result, observation: outcome.observation };
-}
-
-async function overloadsApacheToo(testCase: Case, ours: Observation): Promise<boolean> {
-  if (apacheClassPath === null) return false;
-
-  print("The servers were throttled, so the same case runs on Apache ZooKeeper:");
-  const { observation } = await attempt(testCase, systemOf({ peer: "zookeeper" }), { logs: false });
-  return isNoWorse(testCase, ours, observation);
+  return result;
 }
 
 function caseNamed(name: string): Case {
@@ -143,8 +137,9 @@ function caseNamed(name: string): Case {
 
 function printCases(cases: readonly Case[]): void {
   const rows: string[][] = [];
-  for (const { name, what, knownFault } of cases) {
+  for (const { name, what, knownFault, isOversized } of cases) {
     rows.push([name, what]);
+    if (isOversized) rows.push(["", "Oversized: only safety and recovery are judged."]);
     if (knownFault !== undefined) rows.push(["", `Known fault: ${knownFault.what}`]);
   }
   print(formatTable(rows).join("\n"));

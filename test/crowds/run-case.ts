@@ -4,10 +4,12 @@ import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
 import { CpuAdjustedClock } from "../../harness/processes/cpu-adjusted-clock.ts";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
+import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { System } from "../../harness/processes/system.ts";
 import { sleep } from "../../harness/processes/until.ts";
+import { connect } from "../../src/client/index.ts";
 import { Bystanders } from "./bystanders.ts";
 import type { Case, LoadReport, Target } from "./case.ts";
 import { CaseClock } from "./case-clock.ts";
@@ -21,6 +23,9 @@ const LOAD_PROCESS = fileURLToPath(new URL("./load-process.js", import.meta.url)
 
 /** Ends a load that waits for something that never comes. The longest loads take about a minute. */
 const LOAD_TIMEOUT_MS = 300_000;
+
+/** Enough for an election and a synchronization within `initLimit`. */
+const RECOVERY_MS = 30_000;
 
 export interface Outcome {
   readonly observation: Observation;
@@ -106,6 +111,7 @@ async function observe(
     }
   }
   clearInterval(watchdog);
+  throttle.stop();
   const seconds = (performance.now() - startedMs) / 1000;
 
   await sleep(testCase.settleMs);
@@ -122,9 +128,23 @@ async function observe(
     elections: bystanders.elections,
     endedServers,
     memory: memory.read(),
+    unrecoveredServers: await findUnrecovered(ensemble),
     logs: ensemble.logs,
   };
   return { observation, seconds };
+}
+
+/** The ids of the running servers at which a new client cannot write, even after a while. */
+async function findUnrecovered({ running }: Ensemble): Promise<number[]> {
+  const ids: number[] = [];
+  for (const { id, address } of running) {
+    await using zk = connect(address);
+
+    // A linearizable read is committed like a write, and can be repeated.
+    const patient = zk.with({ timeoutMs: stretched(RECOVERY_MS), retry: true, linearizable: true });
+    await patient.exists("/").catch(() => ids.push(id));
+  }
+  return ids;
 }
 
 function startLoad({ name }: Case, target: Omit<Target, "prepared">) {

@@ -140,6 +140,9 @@ export class Session {
 
   /** Breaks the connection, as a network does, and connects again at once. */
   reconnect(): void {
+    // Without a connection, an attempt is under way already.
+    if (this.#client === null) return;
+
     this.#disconnect();
     this.#connected = this.#connect();
   }

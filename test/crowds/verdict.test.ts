@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { type Case, LATE_LEASES, noLosses } from "./case.ts";
+import { type Case, noLosses } from "./case.ts";
 import { MIB } from "./costs/cost.ts";
-import { isNoWorse, judge, type Observation } from "./verdict.ts";
+import { judge, type Observation } from "./verdict.ts";
 import { noWaits } from "./waits.ts";
 
 const CONTAINER = { kind: "container", bytes: 512 * MIB } as const;
@@ -18,6 +18,7 @@ const HARMLESS: Observation = {
   load: LOAD,
   elections: 0,
   endedServers: [],
+  unrecoveredServers: [],
   memory: peaks(100),
   logs: "",
 };
@@ -72,14 +73,14 @@ test("a known fault explains only the harm that it names, and need not show", ()
   expect(verdictOf({}, { knownFault }).result).toBe("ok");
 });
 
-test("late leases explain lost connections only if a server has warned of them", () => {
-  const rules = { knownFault: LATE_LEASES };
-  const load = { ...LOAD, disconnections: 5 };
-  const logs = "WARN  clients are disconnected, because no leader with a quorum confirms";
+test("an oversized crowd may cost sessions, but no server, right answer or recovery", () => {
+  const rules = { isOversized: true };
+  const load = { ...LOAD, disconnections: 5, lostSessions: 1 };
 
-  expect(verdictOf({ load, logs }, rules).result).toBe("KNOWN");
-  expect(verdictOf({ load }, rules).result).toBe("FAIL");
-  expect(verdictOf({ load: { ...load, lostSessions: 1 }, logs }, rules).result).toBe("FAIL");
+  expect(verdictOf({ load, elections: 1 }, rules).result).toBe("OVERSIZED");
+  expect(verdictOf({ load, endedServers: [1] }, rules).result).toBe("FAIL");
+  expect(verdictOf({ load, unrecoveredServers: [1] }, rules).result).toBe("FAIL");
+  expect(verdictOf({ load: { ...load, errors: { [-101]: 1 } } }, rules).result).toBe("FAIL");
 });
 
 test("the growth of all servers is added up", () => {
@@ -88,18 +89,4 @@ test("the growth of all servers is added up", () => {
   expect(verdictOf({ memory: peaks(700, 700) }, { memoryLimit }).harm).toEqual([
     "The servers grew by 1200 MB. The limit is 1024 MB.",
   ]);
-});
-
-const DISCONNECTED = { load: { ...LOAD, disconnections: 1 } };
-const EXPIRED = { load: { ...LOAD, lostSessions: 1 } };
-
-test.for<[string, Partial<Observation>, Partial<Observation>, boolean]>([
-  ["both lose connections", DISCONNECTED, DISCONNECTED, true],
-  ["Apache loses sessions", DISCONNECTED, EXPIRED, true],
-  ["Apache loses nothing", DISCONNECTED, {}, false],
-  ["only we lose sessions", EXPIRED, DISCONNECTED, false],
-  ["both servers end", { endedServers: [1] }, { ...EXPIRED, endedServers: [1] }, false],
-])("whether Apache excuses a throttled case: %s", ([, ours, apaches, isExcused]) => {
-  const rules = { memoryLimit: CONTAINER };
-  expect(isNoWorse(rules, { ...HARMLESS, ...ours }, { ...HARMLESS, ...apaches })).toBe(isExcused);
 });

@@ -32,6 +32,9 @@ export interface Observation {
   /** The ids of the servers that have ended by themselves. */
   readonly endedServers: readonly number[];
 
+  /** The ids of the running servers that did not come to commit a write after the load. */
+  readonly unrecoveredServers: readonly number[];
+
   readonly memory: readonly ServerMemory[];
 
   /** The output of the servers. */
@@ -46,15 +49,16 @@ interface Harm {
 export interface Verdict {
   /**
    * "ok" means that there was no harm at all. "KNOWN" means that the case's known fault explains
-   * all harm, and "UNJUDGED" that an overloaded machine may explain it.
+   * all harm, "OVERSIZED" that a crowd beyond the sizing guide's rule does, and "UNJUDGED" that an
+   * overloaded machine may explain it.
    */
-  readonly result: "ok" | "FAIL" | "KNOWN" | "UNJUDGED";
+  readonly result: "ok" | "FAIL" | "KNOWN" | "OVERSIZED" | "UNJUDGED";
 
   /** One sentence for each harm. */
   readonly harm: readonly string[];
 }
 
-type Rules = Pick<Case, "memoryLimit" | "kills" | "knownFault">;
+type Rules = Pick<Case, "memoryLimit" | "kills" | "knownFault" | "isOversized">;
 
 /** What a sound server does to clients that do not ping in time. */
 const HARM_OF_LATE_LOAD: readonly HarmKind[] = ["crowd lost sessions", "crowd lost connections"];
@@ -73,8 +77,10 @@ export function judge(rules: Rules, observation: Observation): Verdict {
   const harm = found.map(({ sentence }) => sentence);
   if (found.length === 0) return { result: "ok", harm };
 
-  const { causes = [], warning = "" } = rules.knownFault ?? {};
-  const explained = observation.logs.includes(warning) ? causes : [];
+  const isOnlyLate = found.every(({ kind }) => HARM_OF_STARVATION.includes(kind));
+  if (rules.isOversized && isOnlyLate) return { result: "OVERSIZED", harm };
+
+  const explained = rules.knownFault?.causes ?? [];
   const unexpected = found.filter(({ kind }) => !explained.includes(kind));
   if (unexpected.length === 0) return { result: "KNOWN", harm };
 
@@ -86,31 +92,15 @@ export function judge(rules: Rules, observation: Observation): Verdict {
   return { result: isInDoubt ? "UNJUDGED" : "FAIL", harm };
 }
 
-/** How bad each harm is that a lack of CPU time can cause. */
-const SEVERITY: Partial<Record<HarmKind, number>> = {
-  "long wait": 1,
-  "bystanders lost connections": 2,
-  "crowd lost connections": 2,
-  election: 3,
-  "bystanders lost sessions": 4,
-  "crowd lost sessions": 4,
-};
-
-/**
- * A throttled server on a slow machine may be too weak for its crowd, whatever it does. That is
- * assumed if the same case has done as bad a harm to the clients of Apache ZooKeeper.
- */
-export function isNoWorse(rules: Rules, ours: Observation, apaches: Observation): boolean {
-  const worst = Math.max(0, ...findHarm(rules, apaches).map(({ kind }) => SEVERITY[kind] ?? 0));
-  return findHarm(rules, ours).every(({ kind }) => (SEVERITY[kind] ?? Infinity) <= worst);
-}
-
 function findHarm({ memoryLimit, kills }: Rules, observation: Observation): Harm[] {
   const { load, elections, overdue, endedServers } = observation;
   const harm: Harm[] = [];
   const add = (kind: HarmKind, sentence: string) => harm.push({ kind, sentence });
 
   for (const id of endedServers) add("ended server", `Server ${id} has ended.`);
+  for (const id of observation.unrecoveredServers) {
+    add("no recovery", `Server ${id} does not take writes after the load.`);
+  }
 
   const intendedElections = kills === "leader" ? 1 : 0;
   if (elections !== intendedElections) {
