@@ -118,6 +118,7 @@ export default defineConfig({
         },
       },
     ],
+    setupFiles: "test/seed-setup.ts",
     exclude: ["node_modules/**", "build/**", "data/**", "runs/**"],
     coverage: {
       include: ["spec/**/*.ts", "src/**/*.ts"],

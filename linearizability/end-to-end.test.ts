@@ -156,15 +156,20 @@ describe("a run of real processes, its leader killed", () => {
     expect(blind.doubts).toEqual([]);
   });
 
-  test("has a backup that restores exactly what was acknowledged by a given second", async () => {
+  test("has a backup that restores exactly what was acknowledged by a given time", async () => {
     const { history, replay } = judge(original);
     const { operations, startedAt } = history;
     const { timeline } = replay!;
 
-    // The time is in the middle of the run, while clients write at full speed.
-    const second = Math.floor((startedAt + history.endedAt / 2000) / 1000) * 1000;
+    // The time is that of the middle one of all acknowledged writes, however many a busy machine
+    // has managed. So there are writes on both sides of it.
+    const completedMs = [...timeline.op.slice(0, timeline.count)]
+      .filter((op) => op >= 0 && timeline.fate[op] === Fate.ordered)
+      .map((op) => startedAt + operations.completed[op]! / 1000)
+      .sort((a, b) => a - b);
+    const middleMs = Math.ceil(completedMs[completedMs.length >> 1]!) + CLOCKS_DIFFER_MS + 1;
     const directory = join(folder, "restored");
-    const at = new Date(second).toISOString();
+    const at = new Date(middleMs).toISOString();
     const { output } = await zoetrope(
       "restore",
       join(folder, "backup"),
@@ -187,9 +192,9 @@ describe("a run of real processes, its leader killed", () => {
         const [fromMs, toMs] = [operations.invoked[op]!, operations.completed[op]!].map(
           (us) => startedAt + us / 1000,
         );
-        if (toMs! < second - CLOCKS_DIFFER_MS) acknowledged++;
-        if (toMs! < second - CLOCKS_DIFFER_MS && zxid > last) early.push(op);
-        if (fromMs! > second + CLOCKS_DIFFER_MS && zxid <= last) late.push(op);
+        if (toMs! < middleMs - CLOCKS_DIFFER_MS) acknowledged++;
+        if (toMs! < middleMs - CLOCKS_DIFFER_MS && zxid > last) early.push(op);
+        if (fromMs! > middleMs + CLOCKS_DIFFER_MS && zxid <= last) late.push(op);
       }
       if (zxid > last) continue;
       const write = (op >= 0 ? requestOf(operations, op) : null) ?? writeOf(timeline.txn!(row));
@@ -198,7 +203,7 @@ describe("a run of real processes, its leader killed", () => {
     }
 
     expect({ early, late }).toEqual({ early: [], late: [] });
-    expect(acknowledged).toBeGreaterThan(50);
+    expect(acknowledged).toBeGreaterThan(completedMs.length / 2);
 
     // A restore ends all sessions.
     const restored = treeIn(directory);

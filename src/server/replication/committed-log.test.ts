@@ -108,7 +108,7 @@ describe.each([
         run.check();
       }
     };
-    fc.assert(fc.property(fc.integer({ min: 1, max: 40 }), steps, play), { seed: 20, numRuns: 40 });
+    fc.assert(fc.property(fc.integer({ min: 1, max: 40 }), steps, play), { numRuns: 40 });
   });
 });
 
