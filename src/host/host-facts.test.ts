@@ -1,6 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { systemError } from "../../harness/fixtures/system-errors.ts";
 import { temporaryDirectory } from "../../harness/temporary-directory.ts";
 import { diskDirs } from "./disk/disk.ts";
 import { hostFacts } from "./host-facts.ts";
@@ -23,7 +24,7 @@ test("a listing counts the files that can be examined, and a missing directory h
 
 test("memory that cannot be measured is -1", () => {
   const rss = vi.spyOn(process.memoryUsage, "rss").mockImplementation(() => {
-    throw Object.assign(new Error("EMFILE: uv_resident_set_memory"), { code: "EMFILE" });
+    throw systemError("EMFILE", "uv_resident_set_memory");
   });
   onTestFinished(() => rss.mockRestore());
 

@@ -1,6 +1,6 @@
 /** Recipes whose replies are late, lost or outdated, or whose nodes change at the worst moment. */
 import { setImmediate as turn } from "node:timers/promises";
-import { describe, expect, type TestContext, test } from "vitest";
+import { describe, expect, type TestContext, test, vi } from "vitest";
 import { FaultyLink } from "../../../harness/in-memory/faulty-link.ts";
 import { connected, outcomes } from "../../../harness/in-memory/scripted-client-runtime.ts";
 import { SYNC_CONFIRMED } from "../../common/protocol/confirmed-sync.ts";
@@ -236,6 +236,24 @@ test("an item that is put back keeps its ACL", async (t) => {
   outcomes(dequeue(zk, "/x", { signal: caller.signal }));
   await ensemble.advance(200);
   expect((await zk.getAcl("/x/qn-0000000000")).acl).toMatchObject([{ scheme: "digest" }]);
+});
+
+test("a consumer that gives up does not put back an item that another one has won", async (t) => {
+  const { ensemble, zk, other } = await start(t);
+  const caller = new AbortController();
+  await enqueue(zk, "/x", "item");
+
+  // Just before the consumer's deletion, its rival takes the item, and its caller gives up.
+  const deletion = vi.spyOn(zk, "delete").mockImplementationOnce(async (path) => {
+    await dequeue(other, "/x");
+    caller.abort();
+    return zk.delete(path);
+  });
+  outcomes(dequeue(zk, "/x", { signal: caller.signal }));
+  await ensemble.advance(200);
+
+  expect(deletion).toHaveBeenCalledTimes(2);
+  expect(await other.getChildren("/x")).toEqual([]);
 });
 
 test("after an outage, a client learns that a barrier was open and that a member has left", async (t) => {

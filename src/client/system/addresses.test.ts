@@ -1,6 +1,7 @@
 import dns, { type LookupAddress } from "node:dns";
 import { syncBuiltinESMExports } from "node:module";
 import { afterEach, expect, test, vi } from "vitest";
+import { LOOKUP_FAILURES, systemError } from "../../../harness/fixtures/system-errors.ts";
 import { Addresses } from "./addresses.ts";
 import { serversFromDns } from "./dns.ts";
 import { Sockets } from "./socket.ts";
@@ -39,18 +40,21 @@ test("the addresses of the preferred family are tried in turn", async () => {
   expect(await round()).toEqual(first);
 });
 
-test("a name is resolved anew for each attempt, also after a failure", async () => {
-  const addresses = new Addresses();
-  resolveTo("10.0.0.1");
-  expect(await nextAddress(addresses)).toBe("10.0.0.1");
+test.for(LOOKUP_FAILURES)(
+  "a name is resolved anew for each attempt, also after %s",
+  async (code) => {
+    const addresses = new Addresses();
+    resolveTo("10.0.0.1");
+    expect(await nextAddress(addresses)).toBe("10.0.0.1");
 
-  const failure = new Error("ENOTFOUND");
-  mockResolver((done) => done(failure));
-  expect(await nextAddress(addresses)).toBe(failure);
+    const failure = systemError(code, "getaddrinfo");
+    mockResolver((done) => done(failure));
+    expect(await nextAddress(addresses)).toBe(failure);
 
-  resolveTo("10.0.0.2");
-  expect(await nextAddress(addresses)).toBe("10.0.0.2");
-});
+    resolveTo("10.0.0.2");
+    expect(await nextAddress(addresses)).toBe("10.0.0.2");
+  },
+);
 
 test("the sockets of a client share the turns of a name, and report its number of servers", async () => {
   resolveTo("127.0.0.1", "127.0.0.2", "::1");

@@ -12,6 +12,7 @@ import { type FileHandle, open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { systemError } from "../../../harness/fixtures/system-errors.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
 const SIZE = 32 * 2 ** 20;
@@ -186,7 +187,7 @@ onLinux("what goes wrong", () => {
     const { path, handle } = await preallocated("header");
     const log = { path, handle, end: 6, size: SIZE };
     vi.resetModules();
-    const refused = Object.assign(new Error("too many open files"), { code: "EMFILE" });
+    const refused = systemError("EMFILE", "open");
     vi.doMock("node:fs/promises", () => ({ open: () => Promise.reject(refused) }));
     onTestFinished(() => vi.doUnmock("node:fs/promises"));
     const fresh = await import("./log-appender.ts");

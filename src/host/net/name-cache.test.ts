@@ -1,5 +1,6 @@
 import type { LookupAddress } from "node:dns";
 import { expect, test } from "vitest";
+import { LOOKUP_FAILURES, systemError } from "../../../harness/fixtures/system-errors.ts";
 import { cachingLookup } from "./name-cache.ts";
 
 function nameService() {
@@ -7,7 +8,7 @@ function nameService() {
   const lookup = cachingLookup((_, done) => questions.push(done));
   const ask = () =>
     new Promise((resolve) =>
-      lookup("zk1", {}, (error, address) => resolve(error?.message ?? address)),
+      lookup("zk1", {}, (error, address) => resolve(error?.code ?? address)),
     );
   const answer = (address: string) => questions.shift()!(null, [{ address, family: 4 }]);
   return { questions, ask, answer };
@@ -26,14 +27,14 @@ test("while the name service fails or hangs, the last address is used, and it is
   const { questions, ask, answer } = nameService();
 
   const first = ask();
-  questions.shift()!(new Error("EAI_AGAIN"), []);
+  questions.shift()!(systemError("EAI_AGAIN", "getaddrinfo"), []);
   expect(await first).toBe("EAI_AGAIN");
 
   void ask();
   answer("10.0.0.1");
 
   const failing = ask();
-  questions.shift()!(new Error("EAI_AGAIN"), []);
+  questions.shift()!(systemError("EAI_AGAIN", "getaddrinfo"), []);
   expect(await Promise.all([failing, ask(), ask()])).toEqual(["10.0.0.1", "10.0.0.1", "10.0.0.1"]);
   expect(questions).toHaveLength(1);
 
@@ -42,13 +43,28 @@ test("while the name service fails or hangs, the last address is used, and it is
   expect(await ask()).toBe("10.0.0.2");
 });
 
+test.for(LOOKUP_FAILURES)("after %s, a name is looked up again", async (code) => {
+  const { questions, ask, answer } = nameService();
+
+  // In the second round, an address is known when the lookup fails.
+  for (const address of ["10.0.0.1", "10.0.0.2"]) {
+    void ask();
+    questions.shift()!(systemError(code, "getaddrinfo"), []);
+
+    const asked = ask();
+    expect(questions).toHaveLength(1);
+    answer(address);
+    expect(await asked).toBe(address);
+  }
+});
+
 test("a name that no longer exists is forgotten", async () => {
   const { questions, ask, answer } = nameService();
   void ask();
   answer("10.0.0.1");
   const gone = ask();
-  questions.shift()!(Object.assign(new Error("gone"), { code: "ENOTFOUND" }), []);
-  expect(await gone).toBe("gone");
+  questions.shift()!(systemError("ENOTFOUND", "getaddrinfo"), []);
+  expect(await gone).toBe("ENOTFOUND");
 });
 
 test("the IPv4 address of a name is tried first, as by Java", () => {

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
+import { systemError } from "../../../harness/fixtures/system-errors.ts";
 import { QUORUM_LOGIN, writeChallenge } from "../../common/protocol/digest-md5.ts";
 import {
   QuorumAuthStatus,
@@ -144,6 +145,6 @@ test("after a refused login, late data is dropped and a late error does not end 
 
   const passedOn = vi.fn();
   await call(plain, member("quorum", "right", withLateData).server(passedOn, passedOn));
-  expect(() => refused[0]!.emit("error", new Error("EPIPE"))).not.toThrow();
+  expect(() => refused[0]!.emit("error", systemError("EPIPE", "write"))).not.toThrow();
   expect(passedOn).not.toHaveBeenCalled();
 });

@@ -2,6 +2,7 @@ import dns from "node:dns";
 import { connect, Socket } from "node:net";
 import { Duplex } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { systemError } from "../../../harness/fixtures/system-errors.ts";
 import { freePorts } from "../../../harness/processes/ports.ts";
 import type { Input } from "../../common/io/inputs-and-effects.ts";
 import { SlabPool } from "../../common/io/slab.ts";
@@ -33,42 +34,45 @@ function sockets(): { sockets: Sockets; inputs: Input[]; told: string[] } {
   return { sockets: made, inputs, told };
 }
 
-test("a server whose host name cannot be resolved yet listens as soon as it can", async () => {
-  const [port] = await freePorts(1);
-  let resolves = false;
+test.for(["ENOTFOUND", "EAI_AGAIN"])(
+  "a server whose host name cannot be resolved yet listens as soon as it can: %s",
+  async (code) => {
+    const [port] = await freePorts(1);
+    let resolves = false;
 
-  const lookup = vi.spyOn(dns, "lookup").mockImplementation(((
-    _host: string,
-    ...rest: unknown[]
-  ) => {
-    const done = rest.at(-1) as (error: Error | null, address?: unknown, family?: number) => void;
-    const all = (rest[0] as { all?: boolean }).all === true;
-    if (!resolves) {
-      done(Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" }));
-    } else if (all) {
-      done(null, [{ address: "127.0.0.1", family: 4 }]);
-    } else {
-      done(null, "127.0.0.1", 4);
-    }
-  }) as unknown as typeof dns.lookup);
-  onTestFinished(() => lookup.mockRestore());
+    const lookup = vi.spyOn(dns, "lookup").mockImplementation(((
+      _host: string,
+      ...rest: unknown[]
+    ) => {
+      const done = rest.at(-1) as (error: Error | null, address?: unknown, family?: number) => void;
+      const all = (rest[0] as { all?: boolean }).all === true;
+      if (!resolves) {
+        done(systemError(code, "getaddrinfo"));
+      } else if (all) {
+        done(null, [{ address: "127.0.0.1", family: 4 }]);
+      } else {
+        done(null, "127.0.0.1", 4);
+      }
+    }) as unknown as typeof dns.lookup);
+    onTestFinished(() => lookup.mockRestore());
 
-  const { sockets: host, inputs, told } = sockets();
-  host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
-  await expect.poll(() => told.length > 0).toBe(true);
-  expect(told).toEqual([
-    `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. ` +
-      "It is tried again every second.",
-  ]);
+    const { sockets: host, inputs, told } = sockets();
+    host.listen({ type: "listen", port: "client", host: "zk-0.zk", number: port! });
+    await expect.poll(() => told.length > 0).toBe(true);
+    expect(told).toEqual([
+      `The client port ${port} is not open yet: its host name zk-0.zk does not resolve. ` +
+        "It is tried again every second.",
+    ]);
 
-  resolves = true;
-  await expect.poll(() => inputs.length > 0).toBe(true);
-  expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
+    resolves = true;
+    await expect.poll(() => inputs.length > 0).toBe(true);
+    expect(inputs).toEqual([{ type: "LISTENING", port: "client" }]);
 
-  const client = connect(port!, "127.0.0.1");
-  await expect.poll(() => inputs.length > 1).toBe(true);
-  client.destroy();
-});
+    const client = connect(port!, "127.0.0.1");
+    await expect.poll(() => inputs.length > 1).toBe(true);
+    client.destroy();
+  },
+);
 
 test("an address of another machine causes an error at once", async () => {
   const { sockets: host, inputs } = sockets();
