@@ -20,7 +20,12 @@ import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.t
 import type { Environment } from "../../common/io/environment.ts";
 import { originIn, votersIn } from "../../server/persistence/epoch-metadata.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
-import { findInTree, readHistoryEnd, stampOf } from "../../server/persistence/history-end.ts";
+import {
+  findInTree,
+  originWithoutEpochFile,
+  readHistoryEnd,
+  stampOf,
+} from "../../server/persistence/history-end.ts";
 import { beginHistory, firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { placed, setAside } from "../../server/persistence/set-aside.ts";
 import type { StorageConfig, StorageFailure } from "../../server/persistence/storage-facts.ts";
@@ -58,9 +63,10 @@ export async function examine(
   const { failure, reach, database, ensembleId } = await verdictOn(directory, config);
   const epochFiles = await directory.readEpochFiles();
 
-  // A server that has only ever run alone has no epoch files that could say so.
-  const hasOnlyRunAlone = epochFiles.currentEpoch === null && reach < 2 ** 32;
-  const origin = hasOnlyRunAlone ? "standalone" : originIn(epochFiles.epochMetadata);
+  const origin =
+    epochFiles.currentEpoch === null
+      ? originWithoutEpochFile(database.tree, reach)
+      : originIn(epochFiles.epochMetadata);
 
   if (reach < 0) database.clear();
   const logs = reach < 0 ? [] : await directory.logs();

@@ -9,7 +9,7 @@ import {
   type Origin,
   type Stamp,
 } from "../../../spec/ensemble/histories.ts";
-import { counterOf, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { counterOf, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { decodeTxn, sessionOfEntry, timeOfEntry } from "../../common/protocol/txn.ts";
@@ -47,6 +47,19 @@ function restoreStampAt(tree: DataTree, zxid: Zxid): Stamp | null {
   if (node === undefined || zxid === ZERO_ZXID || tree.czxid(node) !== zxid) return null;
 
   return { zxid, timeMs: tree.ctime(node), sessionId: null };
+}
+
+/**
+ * The origin of a history whose directory has no file `currentEpoch` that could tell. Each leader
+ * begins a new epoch. So no ensemble has written a history that is still in its first epoch: the
+ * epoch 0, or that of its restore.
+ */
+export function originWithoutEpochFile(tree: DataTree, lastZxid: Zxid): Origin {
+  if (lastZxid <= 0) return "ensemble";
+  if (epochOf(lastZxid) === 0) return "standalone";
+
+  const isInEpochOfRestore = restoreStampAt(tree, makeZxid(epochOf(lastZxid), 0)) !== null;
+  return isInEpochOfRestore ? "restored" : "ensemble";
 }
 
 /** What a tree shows of a stamp. It can confirm one, if the node has not been written since. */

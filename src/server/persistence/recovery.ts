@@ -20,7 +20,6 @@ import type {
 } from "../../../spec/storage/recovery-setup.ts";
 import {
   type Epoch,
-  epochOf,
   formatZxid,
   NO_EPOCH,
   NO_ZXID,
@@ -50,7 +49,7 @@ import {
   snapshotName,
   snapshotsOf,
 } from "./file-names.ts";
-import { readHistoryEnd } from "./history-end.ts";
+import { originWithoutEpochFile, readHistoryEnd } from "./history-end.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
 import {
   DamageError,
@@ -537,11 +536,12 @@ export class Recovery {
     const { disk, database, examinesHistory } = this.#options;
     const { lastZxid } = this.#chart.context;
 
-    // A server that has only ever run alone has no epoch files, and all its txns are of epoch 0.
-    // The metadata will remember that, because the file will no longer be missing.
-    const hasOnlyRunAlone =
-      !this.#snapFileNames.has("currentEpoch") && lastZxid > 0 && epochOf(lastZxid) === 0;
-    if (hasOnlyRunAlone) this.#epochMetadata = "standalone";
+    // A standalone server has no epoch files, and a copy may lack them. The metadata must remember
+    // such an origin, because the file will no longer be missing.
+    if (!this.#snapFileNames.has("currentEpoch")) {
+      const found = originWithoutEpochFile(database.tree, lastZxid);
+      if (found !== "ensemble") this.#epochMetadata = found;
+    }
 
     const origin = originIn(this.#epochMetadata);
     if ((origin === "ensemble" && !examinesHistory) || lastZxid <= 0) return;
