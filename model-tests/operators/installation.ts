@@ -3,7 +3,7 @@
  * (procedures.ts) act on it. After each episode, `bringUp` starts the members, has the oracle judge
  * them, and follows the advice of every server that refuses, until all serve again.
  */
-import type { ZooKeeper } from "../../src/client/index.ts";
+import { ConnectionLoss, type ZooKeeper } from "../../src/client/index.ts";
 import { Random } from "../../src/testing/random.ts";
 import { describe, EMPTY, Histories, type History, includes, upTo } from "./history.ts";
 import {
@@ -318,6 +318,17 @@ export class Installation {
     const states = await Promise.all(running.map((host) => host.serves()));
     if (states.includes(true) && states.includes(false)) await this.untilSettled(members);
 
+    // A leader whose followers have left it seems to serve for a while, but answers no client.
+    return this.#observe({ areTogether }).catch(async (error: unknown) => {
+      if (!(error instanceof ConnectionLoss)) throw error;
+
+      await this.untilSettled(members);
+      return this.#observe({ areTogether });
+    });
+  }
+
+  async #observe({ areTogether }: { readonly areTogether: boolean }): Promise<Observation[]> {
+    const { members, config } = this;
     const observations: Observation[] = [];
     for (const host of members) {
       observations.push({
@@ -404,7 +415,8 @@ export class Installation {
 
     let answer = await commands.salvage(members);
     const candidates = members.filter((host) => this.contentOf(host).kind !== "damaged");
-    for (const from of random.shuffled(candidates)) {
+    const damaged = members.filter((host) => !candidates.includes(host));
+    for (const from of [...random.shuffled(candidates), ...damaged]) {
       if (answer.isDone || !answer.output.includes("--from")) break;
 
       this.note(`salvage all, from ${from.id}`);

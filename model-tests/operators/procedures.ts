@@ -143,10 +143,9 @@ function putCopy(
     }
   }
 
-  // Without the file that says so, only the epoch 0 shows that a server has run alone.
+  // Without the file that says so, only a history in its first epoch shows that it has run alone.
   const isMarked = selection === "all files" && by === "cp";
-  const hasNeverBeenMember =
-    content.hasRunAlone && content.ensemble === null && content.atMost.zxid < 2 ** 32;
+  const hasNeverBeenMember = content.hasRunAlone && content.ensemble === null;
   let kind: typeof content.kind =
     isMarked || (hasNeverBeenMember && !leavesOthers) ? "committed" : "unmarked";
 

@@ -6,6 +6,9 @@ import { simulatedSite } from "./simulated-site.ts";
 
 const SEEDS_BY_SUBJECT = {
   "a salvaged server keeps its tree among foreign ones": [813044, 822035, 41000130],
+  "a copy of a salvaged server knows its origin without the epoch files": [766],
+  "a leader has just lost its followers to another ensemble": [808],
+  "a damaged copy is chosen if all are damaged": [64000350],
   "salvage names the history that it drops": [41000101, 41000769, 41000915],
   "a refusal after several mistakes has advice that works": [812015, 821056, 270102126],
   "a server that was down is no copy of the last write": [811000],
