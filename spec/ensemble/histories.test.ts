@@ -50,6 +50,9 @@ test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]
   ["standalone", "unproven", 9, "may lose"],
   ["standalone", null, 9, "may lose"],
   ["restored", "unproven", 9, "may lose"],
+  ["restored", "sameChanges", 9, "obeys"],
+  ["restored", "sameChanges", 1000 * 2 ** 32, "may lose"],
+  ["restored", "shared", 1000 * 2 ** 32, "obeys"],
   ["restored", "unproven", 4, "loses"],
   ["restored", "diverged", 9, "loses"],
 ])("a learner of the origin %s, %s up to %i, %s", ([origin, relation, upTo, expected]) => {

@@ -222,10 +222,13 @@ export function lossBy(replacement: Replacement): Loss | null {
     return { after: relation === "unproven" ? null : lastShared, upTo, isCertain: true };
   }
 
-  // A removed node leaves no stamp in the tree. So once the log is purged, the change that the
-  // leader has found may not be the last one.
+  // The change that the leader has found may not be the last one: a removed node leaves no stamp in
+  // the tree. And a leader that has the zxid of a restore, but not its stamp, has another tree.
   const hasUnnamedChange = (own.lastChange?.zxid ?? ZERO_ZXID) < upTo;
-  const isUnproven = relation === "unproven" || (relation === "sameChanges" && hasUnnamedChange);
+  const isOtherRestore = counterOf(own.lastZxid) === 0 && lastShared >= own.lastZxid;
+  const mayLackMore = relation === "sameChanges" && (hasUnnamedChange || isOtherRestore);
+
+  const isUnproven = relation === "unproven" || mayLackMore;
   return isUnproven ? { after: null, upTo, isCertain: false } : null;
 }
 

@@ -13,10 +13,12 @@ import { counterOf, epochOf, makeZxid, ZERO_ZXID, type Zxid } from "../../../spe
 import { required } from "../../common/assert.ts";
 import { JuteError } from "../../common/protocol/jute/jute-reader.ts";
 import { decodeTxn, sessionOfEntry, timeOfEntry } from "../../common/protocol/txn.ts";
+import { OPEN_ACL_KEY } from "../tree/acl/acl-cache.ts";
 import { type DataTree, nodesBelow } from "../tree/data-tree.ts";
 import { CONFIG_PATH, type Database } from "../tree/database.ts";
 import { changesNodes } from "../tree/lineage.ts";
 import { QUOTA_PATH } from "../tree/quota.ts";
+import { crc32 } from "../tree/store/crc32.ts";
 import { CTIME, CZXID } from "../tree/store/znode-records.ts";
 import type { LogFile } from "./file-names.ts";
 import type { Job, Reader } from "./job.ts";
@@ -32,13 +34,29 @@ const RESTORE_STAMP_PATH = QUOTA_PATH;
 
 /**
  * Gives the beginning of a restored history a stamp, as a txn has one. A leader can then show that
- * it continues the same tree, although no log says so. The tree's digest takes the place of the
- * time, because each server is restored at another moment.
+ * it continues the same tree, although no log says so. A checksum of the tree takes the place of
+ * the time, because each server is restored at another moment.
  */
-export function stampRestore({ tree, store, digest }: Database, zxid: Zxid): void {
+export function stampRestore(database: Database, zxid: Zxid): void {
+  const { tree, store } = database;
   const node = required(tree.get(RESTORE_STAMP_PATH), "Every tree has the node for quotas.");
   store.setLong(node, CZXID, zxid);
-  store.setLong(node, CTIME, required(digest, "A tree that is restored has a digest.").lo);
+  store.setLong(node, CTIME, checksumOf(database));
+}
+
+/** The tree's digest, and what that leaves out: the ACLs, and the nodes below /zookeeper. */
+function checksumOf({ tree, store, digest }: Database): number {
+  let sum = required(digest, "A tree that is restored has a digest.").lo;
+
+  for (const node of nodesBelow(tree, tree.root)) {
+    const isSystem = store.isSystem(node);
+    if (!isSystem && tree.aclKey(node) === OPEN_ACL_KEY) continue;
+
+    const content = [tree.path(node), tree.acl(node), isSystem ? tree.data(node) : null];
+    const bytes = Buffer.from(JSON.stringify(content));
+    sum = (sum + crc32(bytes, 0, bytes.length, 0)) >>> 0;
+  }
+  return sum;
 }
 
 /** The stamp of the restore that has begun a history at this zxid; null if none has. */

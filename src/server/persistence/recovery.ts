@@ -18,13 +18,7 @@ import type {
   RecoveryEvent,
   RecoveryInput,
 } from "../../../spec/storage/recovery-setup.ts";
-import {
-  type Epoch,
-  formatZxid,
-  NO_EPOCH,
-  NO_ZXID,
-  type Zxid,
-} from "../../../spec/vocabulary.ts";
+import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";

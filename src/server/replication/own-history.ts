@@ -345,7 +345,7 @@ function restoredNotice({ lastZxid }: HistoryEnd, config: ServerConfig): string 
     `This server has a restored history, at ${formatZxid(lastZxid)}. The ensemble continues from ` +
     "it only if a majority of the servers is restored. If the other servers have a leader with " +
     "their earlier data, this server takes that data instead, provided that the leader can show " +
-    "that it has all restored changes. Apache ZooKeeper never can. To take the leader's data " +
-    `in any case, stop this server and run: ${commandFor(config, "rejoin")}`
+    "that it has all restored changes. Otherwise this server does not serve. To take the " +
+    `leader's data in any case, stop this server and run: ${commandFor(config, "rejoin")}`
   );
 }
