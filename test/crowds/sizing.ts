@@ -28,7 +28,7 @@ export function isWithinRule(crowd: Crowd): boolean {
 }
 
 /** The time that one server needs for all that can be waiting at the same moment. */
-export function workMsOf(crowd: Crowd): number {
+function workMsOf(crowd: Crowd): number {
   const { clients, readers = 0, cpuShare = 1 } = crowd;
   const ofClients = clients * (momentMs(crowd) + operationMs(crowd));
   return (ofClients + readers * COST_MS.read + backgroundMs(crowd)) / cpuShare;

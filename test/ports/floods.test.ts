@@ -109,7 +109,7 @@ test("a server that has no descriptors for another session still answers monitor
   await open();
 });
 
-/** The packet OBSERVERINFO: its type, a zxid, the id and two versions as its data, and no identities. */
+/** The packet OBSERVERINFO. Its data has the id of the server, and two versions. */
 function introductionOf(serverId: number): Buffer {
   const info = new JuteWriter();
   info.long(serverId);

@@ -49,7 +49,7 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
   ];
 }
 
-/** All requests share one reading of the page, so a flood of them takes no descriptors or memory. */
+/** All requests share one reading of the page, so a flood takes no descriptors or memory. */
 let pageReading: Promise<Buffer | null> | null = null;
 
 async function livePage(): Promise<HttpAnswer> {
