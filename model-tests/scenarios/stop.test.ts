@@ -74,7 +74,7 @@ test("a disk error during a start is reported with the file, and the next start 
     if (server.exit === null) break;
     expect(server.exit.code).toBe(1);
     expect(server.exit.reason).toMatch(
-      /^EIO: cannot \w+ (log|snap|data|\/data\/version-2\/[\w.-]+) at offset \d+: /,
+      /^EIO: cannot (list .* are in \/data\/version-2|\w+ \/data\/version-2\/\S+ at offset \d+: )/,
     );
   }
 
