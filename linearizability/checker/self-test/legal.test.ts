@@ -12,6 +12,9 @@ import { play, type Twin } from "./script.ts";
 import { logOf } from "./txns.ts";
 
 const TICK_MS = 1000;
+const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
+
+const seeds = (length: number): number[] => Array.from({ length }, (_, at) => FIRST_SEED + at);
 
 function generateRun(options: GeneratorOptions, operations: number) {
   const lines: Line[] = [];
@@ -34,52 +37,57 @@ function alarms({ violations, doubts }: Pick<Verdict, "violations" | "doubts">):
 }
 
 test("a hundred valid histories with broken connections and expired sessions cause no false alarm", () => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (const seed of seeds(100)) {
     const { history, logs } = generateRun(optionsOf(seed), 150);
     expect(history.ending).toBe("whole");
     const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS });
-    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+    expect(alarms(verdict), `TEST_SEED=${seed}`).toEqual([]);
     expect(verdict.search!.operations).toBeGreaterThan(40);
   }
 });
 
 test("with logs, the search needs no budget beyond that of its hints", () => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (const seed of seeds(100)) {
     const options = optionsOf(seed);
     const mix = { ...options.mix, weights: { ...options.mix.weights, multiCheckingLast: 3 } };
     const { history, logs } = generateRun({ ...options, mix, breaks: 0.1 }, 150);
 
     const verdict = checkHistory(history, { logs, tickTimeMs: TICK_MS, budgets: [] });
-    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+    expect(alarms(verdict), `TEST_SEED=${seed}`).toEqual([]);
   }
 });
 
 test("a hundred valid histories cause no violation if other clients may have written too", () => {
-  for (let seed = 1; seed <= 100; seed++) {
+  for (const seed of seeds(100)) {
     const { history } = generateRun(optionsOf(seed), 150);
     const verdict = checkHistory(
       { ...history, hasOtherWriters: true },
       { logs: null, tickTimeMs: TICK_MS },
     );
-    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+    expect(alarms(verdict), `TEST_SEED=${seed}`).toEqual([]);
   }
 });
 
 test("two hundred valid histories without logs cause no false alarm", () => {
-  for (let seed = 1; seed <= 200; seed++) {
+  for (const seed of seeds(200)) {
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);
     const verdict = checkByReplay(history, { logs: null, tickTimeMs: TICK_MS });
-    expect(alarms(verdict), `seed ${seed}`).toEqual([]);
+    expect(alarms(verdict), `TEST_SEED=${seed}`).toEqual([]);
   }
 });
 
 test("without logs, the orders of all znodes are merged into one, with zxids or without", () => {
-  for (let seed = 1; seed <= 40; seed++) {
+  // Without logs, the search gives up on about one such history in a hundred, for example on that
+  // of the seed 7019. It must decide the first ones, and must never call any invalid.
+  const lastDecidedSeed = 40;
+
+  for (const seed of seeds(lastDecidedSeed)) {
+    const accepted = seed <= lastDecidedSeed ? ["valid"] : ["valid", "unknown"];
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 400);
     for (const triesZxids of [true, false]) {
       const { result, skipped } = checkBySearch(history, { triesZxids });
-      const label = `seed ${seed}, triesZxids ${triesZxids}`;
-      expect(result, label).toBe("valid");
+      const label = `TEST_SEED=${seed}, triesZxids ${triesZxids}`;
+      expect(result, label).toBeOneOf(accepted);
       expect(skipped, label).toEqual([]);
     }
   }

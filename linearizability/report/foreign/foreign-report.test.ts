@@ -102,7 +102,9 @@ test("for a value of several appends, only the wrong part is reported", async ()
 
 /** If a part of a valid history were rejected, explanations would be unreliable. */
 test.each(["register", "kv"] as const)("no part of a valid history is rejected: %s", (model) => {
-  for (let seed = 1; seed <= 200; seed++) {
+  const firstSeed = Number(process.env["TEST_SEED"] ?? 1);
+
+  for (let seed = firstSeed; seed < firstSeed + 200; seed++) {
     const operations = legalHistory(seed, model);
     expect(searchOf(operations, model).run(20_000)).toBe("valid");
     expect(smallestOf(operations, model), `seed ${seed}`).toHaveLength(operations.length);
