@@ -256,6 +256,9 @@ export class Ledger {
       newest <= connection,
       () => `${takesEffect()}, after an answer on connection ${newest}`,
     );
+
+    // An error txn of an older connection, with the same xid, may have been taken for this write's.
+    call.zxid = zxid;
     committedWrites.push(call);
   }
 
