@@ -11,7 +11,7 @@ import { isWrite, type Request } from "../../../harness/wire/messages.ts";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
-import { REPORT_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
+import { ANSWER_UNTIL, REPORT_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../../src/common/protocol/keeper.ts";
@@ -99,6 +99,9 @@ export class Conversation {
   #receivedMs: number;
   #answeredMs = 0;
 
+  /** When the client has last spoken after a silence in which its lease could not be renewed. */
+  #returnedMs = 0;
+
   /** See `Call.beganMs`. */
   #beganMs = 0;
 
@@ -128,6 +131,7 @@ export class Conversation {
     const { handshake, context } = this;
     const { clock, config } = context.facts;
     this.#wasSilent ||= this.#isSilent;
+    if (this.#hasOldLease) this.#returnedMs = clock.nowMs;
     this.#receivedMs = clock.nowMs;
     if (!this.#in.isWithinFrame) this.#beganMs = clock.nowMs;
 
@@ -213,7 +217,14 @@ export class Conversation {
       call.arrivedMs + (mayWait ? this.handshake.timeoutMs * REPORT_WITHIN : 0),
       this.#waiting[1]?.arrivedMs ?? Number.POSITIVE_INFINITY,
     );
-    return { what: () => describeCall(call), sinceMs: Math.max(dueMs, this.#answeredMs) };
+
+    // If a fault has delayed an answer until the lease is old, it waits for the client to speak.
+    const { clock, quietSinceMs } = this.context.facts;
+    const renewableMs = this.#hasOldLease ? clock.nowMs : this.#returnedMs;
+    const heldUntilMs = call.arrivedMs < quietSinceMs ? renewableMs : 0;
+
+    const sinceMs = Math.max(dueMs, heldUntilMs, this.#answeredMs);
+    return { what: () => describeCall(call), sinceMs };
   }
 
   /**
@@ -260,6 +271,12 @@ export class Conversation {
 
   get #isSilent(): boolean {
     return this.context.facts.clock.nowMs - this.#receivedMs > (this.handshake.timeoutMs * 2) / 3;
+  }
+
+  /** Whether the client is an owner, and has been silent for too long to be answered. */
+  get #hasOldLease(): boolean {
+    const silentMs = this.context.facts.clock.nowMs - this.#receivedMs;
+    return silentMs >= this.handshake.timeoutMs * ANSWER_UNTIL && this.handshake.ownsEphemerals;
   }
 
   #requested(frame: JuteReader): void {
