@@ -113,7 +113,7 @@ export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): str
   const changes = `${changesIn(loss)} up to ${formatZxid(loss.upTo)}`;
   const finding = loss.isCertain
     ? `This server has ${changes}, which the leader lacks.`
-    : `This server has ${changes}, and the leader can no longer check whether it has them too.`;
+    : `This server has ${changes}, and the leader cannot check whether it has them too.`;
 
   const cause = {
     ensemble: "Other servers must have come back with empty, older or foreign files.",
