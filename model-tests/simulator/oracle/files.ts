@@ -39,6 +39,9 @@ export class Files {
   /** The zxid of the last whole tree that a leader has sent. The logs before it have a gap. */
   #receivedZxid = 0;
 
+  /** The zxid of the oldest snapshot that the last purge was to keep. */
+  #oldestKeptZxid = 0;
+
   /** The file that the scrubber has last found damaged. */
   #foundDamaged = "";
 
@@ -119,6 +122,7 @@ export class Files {
     const { verdict, config } = this.#facts;
     const stays = ({ name }: { name: string }) => !doomed.some((file) => file.endsWith(`/${name}`));
     const kept = this.#listed("snap").filter(stays);
+    this.#oldestKeptZxid = kept[0]?.zxid ?? 0;
 
     // A log is needed unless the next log begins with the first txn after the oldest snapshot, or
     // earlier.
@@ -274,6 +278,9 @@ export class Files {
     // Across a gap in the logs, a recovery may fail or end early. It must never make up a tree.
     const hasGap = zxid < this.#receivedZxid;
     if (hasGap && (harness.lastZxid === undefined || last < this.#receivedZxid)) return;
+
+    // A purge removes logs first. So a crash can leave a snapshot without them, which is refused.
+    if (zxid < this.#oldestKeptZxid && harness.lastZxid === undefined) return;
 
     const wrong =
       complaint ??
