@@ -23,6 +23,11 @@ import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { Random } from "../../src/testing/random.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
+
+/** The history of this seed has no txn after its last snapshot. */
+const ENDS_WITH_SNAPSHOT = 9153002;
+const SEEDS = [...[0, 1, 2, 3].map((step) => FIRST_SEED + step), ENDS_WITH_SNAPSHOT];
+
 const EPOCHS = [1, 2, 3, 4, 5] as Epoch[];
 const LEARNERS = EPOCHS.flatMap((epoch) =>
   [0, 1, 2, 3, 4, 5].map((counter) => makeZxid(epoch, counter)),
@@ -32,21 +37,23 @@ const LEARNERS = EPOCHS.flatMap((epoch) =>
  * Txns before its last snapshot are only in the log, and those after it also in the leader's
  * memory.
  */
-function history(random: Random): FakeDisk {
+function history(random: Random): { disk: FakeDisk; lastZxid: Zxid | null } {
   const server = StorageHarness.fresh();
+  let lastZxid: Zxid | null = null;
 
   for (const epoch of EPOCHS) {
     for (const kind of ["acceptedEpoch", "currentEpoch"] as const) {
       server.storage.epochs.writeEpoch(kind, epoch);
     }
     for (let counter = 1, count = random.int(0, 4); counter <= count; counter++) {
-      server.logDurably(makeZxid(epoch, counter), makeZxid(epoch, counter));
+      lastZxid = makeZxid(epoch, counter);
+      server.logDurably(lastZxid, lastZxid);
       if (random.chance(0.12)) server.takeSnapshot();
     }
   }
 
   server.settle();
-  return server.disk;
+  return { disk: server.disk, lastZxid };
 }
 
 /** What the leader sends before NEWLEADER: the kind, where a TRUNC cuts, and the txns. */
@@ -101,10 +108,15 @@ async function plansOf(kind: ServerKind, disk: FakeDisk): Promise<Record<string,
   return plans;
 }
 
-test.skipIf(apacheClassPath === null).for([0, 1, 2, 3].map((step) => FIRST_SEED + step))(
+test.skipIf(apacheClassPath === null).for(SEEDS)(
   `a leader chooses DIFF, TRUNC or SNAP as Apache's does (TEST_SEED=%i)${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   async (seed) => {
-    const disk = history(new Random(seed));
-    expect(await plansOf("zoetrope", disk)).toEqual(await plansOf("apache", disk));
+    const { disk, lastZxid } = history(new Random(seed));
+    const ours = await plansOf("zoetrope", disk);
+
+    // With no txn after its snapshot, Apache's leader sends SNAP even to a learner that lacks
+    // nothing. Ours must do what Apache's does without that snapshot.
+    if (lastZxid !== null) disk.remove("snap", `snapshot.${lastZxid.toString(16)}`);
+    expect(ours).toEqual(await plansOf("apache", disk));
   },
 );
