@@ -29,9 +29,12 @@ export function isWithinRule(crowd: Crowd): boolean {
 
 /** The time that one server needs for all that can be waiting at the same moment. */
 function workMsOf(crowd: Crowd): number {
-  const { clients, readers = 0, cpuShare = 1 } = crowd;
+  const { clients, readers = 0, cpuShare = 1, syncMs = 0 } = crowd;
   const ofClients = clients * (momentMs(crowd) + operationMs(crowd));
-  return (ofClients + readers * COST_MS.read + backgroundMs(crowd)) / cpuShare;
+  const cpuMs = ofClients + readers * COST_MS.read + backgroundMs(crowd);
+
+  // A write waits for the sync that is under way, and then for its own.
+  return cpuMs / cpuShare + 2 * syncMs;
 }
 
 /** What it costs to connect or to wake one client. */
