@@ -13,7 +13,8 @@ const COST_MS = {
   event: 0.002,
   read: 0.05,
   write: 0.05,
-  megabyte: 2,
+  readMegabyte: 2,
+  writtenMegabyte: 25,
 };
 
 /** The owner of an ephemeral node may be sent away after this part of its timeout. */
@@ -51,7 +52,8 @@ function momentMs({ moment, watches, ephemerals = 0, tls }: Crowd): number {
 
 /** Clients take turns with their reads, so one of each counts. But writes keep their order. */
 function operationMs({ operation, ephemerals = 0 }: Crowd): number {
-  const transferMs = (bytes = 0) => (bytes / 1e6) * COST_MS.megabyte;
+  const transferMs = (bytes = 0) => (bytes / 1e6) * COST_MS.readMegabyte;
+  const storingMs = (bytes = 0) => (bytes / 1e6) * COST_MS.writtenMegabyte;
 
   switch (operation.kind) {
     case "nothing":
@@ -68,7 +70,7 @@ function operationMs({ operation, ephemerals = 0 }: Crowd): number {
       return COST_MS.write + COST_MS.read;
     case "create":
     case "setData":
-      return operation.outstanding * (COST_MS.write + transferMs(operation.size));
+      return operation.outstanding * (COST_MS.write + storingMs(operation.size));
     case "multi":
       return operation.outstanding * (operation.size ?? 1) * COST_MS.write;
   }
