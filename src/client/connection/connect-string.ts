@@ -18,8 +18,7 @@ export interface ConnectString {
 }
 
 /**
- * The default port is 2181. An IPv6 address with a port must be in brackets. A chroot of "/" is
- * ignored.
+ * The default port is 2181. A chroot of "/" is ignored.
  * @throws BadArguments with the invalid part
  */
 export function parseConnectString(text: string): ConnectString {
@@ -54,21 +53,28 @@ export function parseConnectString(text: string): ConnectString {
   return { servers, chroot };
 }
 
-/** Parses `host`, `host:port`, `[ipv6]`, `[ipv6]:port` or `ipv6`. */
+/** Parses `host`, `host:port`, `[ipv6]`, `[ipv6]:port`, `ipv6:port` or `ipv6`. */
 function parseServer(part: string): ServerAddress {
   const bracketed = /^\[([^\]]+)\](?::(.*))?$/.exec(part);
   if (bracketed !== null) return { host: bracketed[1]!, port: parsePort(bracketed[2], part) };
 
-  const colon = part.indexOf(":");
+  const colon = part.lastIndexOf(":");
   if (colon < 0) return { host: part, port: DEFAULT_PORT };
 
-  // More than one colon: an IPv6 address without a port.
-  if (part.indexOf(":", colon + 1) >= 0) return { host: part, port: DEFAULT_PORT };
-
+  // Java prints an IPv6 address and its port without brackets. So as in Apache, a number after the
+  // last colon is the port, unless the address would be incomplete without it.
   const host = part.slice(0, colon);
+  const isIpv6WithPort = isCompleteIpv6(host) && /:\d+$/.test(part);
+  if (host.includes(":") && !isIpv6WithPort) return { host: part, port: DEFAULT_PORT };
+
   if (host === "")
     throw new BadArguments(null, `A server in the connect string has no host: "${part}"`);
   return { host, port: parsePort(part.slice(colon + 1), part) };
+}
+
+/** Whether an address has all eight groups, or "::" in place of some. An IPv4 part counts as two. */
+function isCompleteIpv6(address: string): boolean {
+  return address.includes("::") || /^([^:]+:){6}([^:]+:[^:]+|\d+(\.\d+){3})$/.test(address);
 }
 
 function parsePort(text: string | undefined, part: string): number {
