@@ -6,21 +6,17 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
 
+/** The classes and constants of node-zookeeper-client. Each has a file of its own there. */
+const VALUES = ["ACL", "CreateMode", "Event", "Exception", "Id", "Permission", "State"];
+
 /** What node-zookeeper-client exports. */
-const NAMES = [
-  "createClient",
-  "ACL",
-  "CreateMode",
-  "Event",
-  "Exception",
-  "Id",
-  "Permission",
-  "State",
-];
+const NAMES = ["createClient", ...VALUES];
 
 /**
  * The lines of each package's module and of its types. They are CommonJS, like the originals. Each
  * export is assigned by name, because only then can an ES module import it by name.
+ *
+ * Programs also import files of the originals directly. `lib` says which export each of them is.
  */
 const ALIASES = {
   "node-zookeeper-client": {
@@ -33,6 +29,7 @@ const ALIASES = {
       "export type { Client, Option, Stat, Transaction } " +
         'from "zoetrope/compat/node-zookeeper-client";',
     ],
+    lib: Object.fromEntries(VALUES.map((name) => [name, name])),
   },
 
   // The original module exports the class itself.
@@ -45,6 +42,7 @@ const ALIASES = {
       ),
     ],
     types: ['import client = require("zoetrope/compat/zookeeper");', "export = client;"],
+    lib: { constants: "constants", zk_promise: "Promise", zookeeper: "ZooKeeper" },
   },
 };
 
@@ -57,9 +55,9 @@ export function writeAliases(output: string, dependency?: string): void {
     readFileSync(inCheckout("package.json"), "utf8"),
   );
 
-  for (const [name, { code, types }] of Object.entries(ALIASES)) {
+  for (const [name, { code, types, lib }] of Object.entries(ALIASES)) {
     const directory = join(output, name);
-    mkdirSync(directory, { recursive: true });
+    mkdirSync(join(directory, "lib"), { recursive: true });
 
     const manifest = {
       name: `zoetrope-${name}`,
@@ -76,5 +74,11 @@ export function writeAliases(output: string, dependency?: string): void {
     writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
     writeFileSync(join(directory, "index.js"), `${code.join("\n")}\n`);
     writeFileSync(join(directory, "index.d.ts"), `${types.join("\n")}\n`);
+
+    for (const [file, exported] of Object.entries(lib)) {
+      const path = join(directory, "lib", file);
+      writeFileSync(`${path}.js`, `module.exports = require("..").${exported};\n`);
+      writeFileSync(`${path}.d.ts`, `import all = require("..");\nexport = all.${exported};\n`);
+    }
   }
 }

@@ -168,6 +168,14 @@ State.EXPIRED.code, constants.ZOO_EPHEMERAL);`;
   expect(await run("older.mjs", named)).toBe("true -122 1");
 });
 
+test("programs for the older clients can import single files of them", async () => {
+  const source = `const all = require("node-zookeeper-client");
+    const names = Object.keys(all).filter((name) => name !== "createClient");
+    const found = names.filter((name) => require("node-zookeeper-client/lib/" + name) === all[name]);
+    console.log(found.length, require("zookeeper/lib/constants").ZOO_EPHEMERAL);`;
+  expect(await run("files.cjs", source)).toBe("7 1");
+});
+
 test.for([[], ["--no-experimental-require-module"]])(
   "require returns the class of zookeeper (%s)",
   async (flags) => {
