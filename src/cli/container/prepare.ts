@@ -25,6 +25,7 @@ import { readIfThere } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
 import { parseProperties } from "../../server/config/properties.ts";
 import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
+import { volumeWarnings } from "./volumes.ts";
 
 /** Writable for every user, even if the container's file system is read-only. */
 const FALLBACK_DIR = "/dev/shm/zoetrope";
@@ -81,7 +82,7 @@ export function prepare(
     setup.myid;
   const warnings = [
     ...checkUnusedVariables(image, variables, { myid, directories }),
-    ...volumeWarnings(dataDir, others),
+    ...volumeWarnings(readIfThere("/proc/self/mountinfo") ?? "", dataDir, others),
   ];
 
   // The user is changed before any file is written, so that the server can read them all.
@@ -181,36 +182,6 @@ function checkDataIsNotElsewhere(dataDir: string, image: Image, others: readonly
         `Use the ${elsewhere.name} image with that directory, or move the data.`,
     );
   }
-}
-
-/**
- * Finds volumes that the user has probably mounted for the data, but that will not receive it. The
- * original would start too, so these are only warnings.
- */
-function volumeWarnings(dataDir: string, others: readonly Image[]): string[] {
-  // The mount points, each with a slash appended so that prefixes compare whole names.
-  const mounts = (readIfThere("/proc/self/mounts") ?? "")
-    .split("\n")
-    .map((line) => `${line.split(" ")[1]}/`);
-
-  // A volume at the data directory hides that part of a volume further up.
-  const hidden = mounts.filter(
-    (mount) => mounts.includes(`${dataDir}/`) && dataDir.startsWith(mount),
-  );
-  if (hidden.length > 0) {
-    return [`${dataDir} is a volume of its own, so the data is outside the volume at ${hidden}.`];
-  }
-
-  // A volume may be where another variant keeps its data.
-  return others.flatMap((other) =>
-    mounts
-      .filter((mount) => `${other.dataDir}/`.startsWith(mount) && !`${dataDir}/`.startsWith(mount))
-      .map(
-        (mount) =>
-          `The data is in ${dataDir}, outside the volume at ${mount}, ` +
-          `which the ${other.name} image would use.`,
-      ),
-  );
 }
 
 /** Whether the directory has a log or a snapshot. */
