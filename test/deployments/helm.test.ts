@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { parse, parseAllDocuments } from "yaml";
 import { inCheckout } from "../../harness/checkout.ts";
 import { PRODUCT_VERSION } from "../../src/common/version.ts";
-import { CHART, hasHelm, render } from "./helm.ts";
+import { CHART, hasHelm, notes, render, upgradesOnPage } from "./helm.ts";
 
 const objectsIn = (manifest: string) =>
   parseAllDocuments(manifest).map((document) => document.toJS());
@@ -80,6 +80,34 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     });
 
     expect(manifest).toContain("server.5=zoetrope-4.zoetrope-servers:2888:3888\n");
+  });
+
+  test("the notes tell how far the page's steps to TLS have come", async () => {
+    // With --reuse-values, the values of all steps add up.
+    const after = (steps: number) => notes(...upgradesOnPage("TLS").slice(0, steps));
+
+    expect(await after(0)).toContain("TLS between the servers is off");
+    expect(await after(1)).toContain("WARNING: TLS between the servers is OFF");
+    expect(await after(2)).toContain("still accept a server WITHOUT it");
+    expect(await after(3)).toMatch(/Clients without TLS.*require TLS of each other/s);
+    expect(await after(4)).not.toContain("Clients without TLS");
+  });
+
+  test("the notes warn of empty voters, until the page's advice is followed", async () => {
+    expect(await notes()).toContain("an empty volume votes");
+    expect(await notes(...upgradesOnPage("Lost volumes"))).not.toContain("an empty volume votes");
+  });
+
+  test("the notes tell if a setting undoes another value", async () => {
+    const logins = "--set=logins.secret=users";
+    expect(await notes(logins)).toContain("Clients must log in");
+    expect(await notes(logins, "--set=settings.enforce\\.auth\\.enabled=false")).toContain(
+      "does not force them",
+    );
+  });
+
+  test("null removes a setting", async () => {
+    expect(await render({ settings: { sslQuorum: null } })).toBe(await render({}));
   });
 
   test("the same values give the same manifest", async () => {

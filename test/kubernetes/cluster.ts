@@ -64,7 +64,7 @@ export function serveNames(): void {
     }
 
     const question = query.subarray(0, end + 5);
-    const records = await recordsOf(labels.join("."));
+    const records = await lookUp(labels.join("."));
     socket.send(answerTo(question, records), sender.port, sender.address);
   });
 
@@ -74,6 +74,26 @@ export function serveNames(): void {
 interface DnsRecord {
   readonly type: number;
   readonly data: Buffer;
+}
+
+let lookUp = recordsOf;
+
+/** Until the result is disposed of, DNS repeats each answer for this long, also "no such name". */
+export function cacheNames(ms: number): Disposable {
+  const cache = new Map<string, Promise<DnsRecord[]>>();
+  lookUp = (name) => {
+    if (!cache.has(name)) {
+      cache.set(name, recordsOf(name));
+      setTimeout(() => cache.delete(name), ms).unref();
+    }
+    return cache.get(name)!;
+  };
+
+  return {
+    [Symbol.dispose]() {
+      lookUp = recordsOf;
+    },
+  };
 }
 
 /** The address of a pod's name, or the name for a reverse lookup of its address. */

@@ -6,7 +6,7 @@ import { Release } from "./release.ts";
 import { SCENARIOS } from "./scenarios.ts";
 
 /** No volume is used twice, so these are enough for all scenarios together. */
-const VOLUMES = 50;
+const VOLUMES = 60;
 
 async function passes(name: string): Promise<boolean> {
   const release = new Release(name);

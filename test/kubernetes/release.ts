@@ -37,6 +37,11 @@ export class Release {
       --set=${COMMON_VALUES} --force-conflicts`;
   }
 
+  /** Upgrades with `--reuse-values`, as the chart's page does. Returns what Helm prints. */
+  async change(option: string): Promise<string> {
+    return (await execa`helm upgrade ${this.name} ${CHART} --reuse-values ${option}`).stdout;
+  }
+
   async rollBack(): Promise<void> {
     await execa`helm rollback ${this.name} --force-conflicts`;
   }

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { Authority } from "../../harness/processes/certificates.ts";
 import { sleep } from "../../harness/processes/until.ts";
 import { type ClientOptions, connect, NoAuth } from "../../src/client/index.ts";
-import { kubectl } from "./cluster.ts";
-import { Load } from "./load.ts";
+import { upgradesOnPage } from "../deployments/helm.ts";
+import { cacheNames, kubectl } from "./cluster.ts";
+import { Load, SESSION_TIMEOUT_MS } from "./load.ts";
 import type { Release } from "./release.ts";
 
 /** Longer than an election and a reconnect on a busy machine. */
@@ -129,6 +130,70 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       await release.untilSettled(5);
     };
     await underLoad(release, "a pod returns after two others fail", failInTurn, WITH_OUTAGE);
+  },
+
+  async "dns-cache"(release) {
+    await release.upgrade({});
+    await release.untilSettled(3);
+    using _ = cacheNames(30_000);
+
+    await kubectl(`patch statefulset ${release.name} --patch={"spec":{"minReadySeconds":40}}`);
+    await underLoad(release, "an upgrade that waits for the cache after each pod", async () => {
+      await release.change(upgradesOnPage("Lost volumes")[0]!);
+      await release.untilSettled(3);
+    });
+  },
+
+  async "empty-voters"(release) {
+    await release.upgrade({});
+    await release.untilSettled(3);
+
+    await underLoad(release, "db.autocreate=false, and growing with it", async () => {
+      await release.change(upgradesOnPage("Lost volumes")[0]!);
+      await release.untilSettled(3);
+      await release.change("--set=servers=5");
+      await release.untilSettled(5);
+    });
+
+    const loseVolumes = async () => {
+      using _ = cacheNames(30_000);
+
+      // Pod 2 misses the last writes.
+      const repair = await release.break(2);
+      await release.untilWritable(4);
+      await release.scale(0);
+      await release.untilPods(0);
+      await repair();
+      await kubectl(`delete pvc data-${release.name}-0 data-${release.name}-1`);
+
+      await release.scale(3);
+      await sleep(BEYOND_JOINING_MS);
+      await release.scale(5);
+      await release.untilSettled(5);
+    };
+    await underLoad(release, "two empty pods and an outdated one start first", loseVolumes, {
+      maxPauseMs: SESSION_TIMEOUT_MS,
+    });
+  },
+
+  async "to-tls"(release) {
+    await createSecrets(release);
+    await release.upgrade({});
+    await release.untilSettled(3);
+
+    await underLoad(release, "the page's three steps to TLS", async () => {
+      for (const step of upgradesOnPage("TLS").slice(0, 3)) {
+        await release.change(step.replace("zoetrope", release.name));
+        await release.untilSettled(3);
+      }
+    });
+
+    const zooCfg = await release.exec(0, "cat /dev/shm/zoetrope/zoo.cfg");
+    assert.match(zooCfg, /^sslQuorum=true$/m);
+    assert.match(zooCfg, /^portUnification=false$/m);
+
+    const notes = await release.change("--set=settings.portUnification=null");
+    assert.match(notes, /require TLS of each other.*in force: maxSessionTimeout, sslQuorum\./s);
   },
 
   async standalone(release) {
