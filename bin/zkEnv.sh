@@ -44,12 +44,12 @@ fi
 ZOO_LOG_DIR="${ZOO_LOG_DIR:-${ZOOKEEPER_PREFIX}/logs}"
 ZOETROPE="${ZOOBINDIR}/zoetrope"
 
-# The JVM flags with which a client asks for TLS or a login.
+# The JVM flags with which a client asks for TLS or a login, or limits its requests.
 CLIENT_PROPERTIES=()
 for flag in $CLIENT_JVMFLAGS $JVMFLAGS; do
   case "$flag" in
     -Dzookeeper.client.secure=* | -Dzookeeper.ssl.* | -Dzoetrope.ssl.* | \
-      -Dzookeeper.sasl.clientconfig=* | -Djava.security.auth.login.config=*)
+      -Dzookeeper.sasl.clientconfig=* | -Djava.security.auth.login.config=* | -Djute.maxbuffer=*)
       CLIENT_PROPERTIES+=("$flag")
       ;;
   esac

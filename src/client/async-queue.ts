@@ -18,7 +18,10 @@ export interface Loop<T> extends AsyncIterableIterator<T>, AsyncDisposable {
  * @internal
  */
 export class AsyncQueue<T> implements Loop<T> {
+  /** The values from `#next` on wait for the consumer. `shift` would copy a long array each time. */
   readonly #items: T[] = [];
+  #next = 0;
+
   readonly #stop: () => void;
   readonly #wait: (arrival: Promise<void>) => Promise<void>;
 
@@ -56,6 +59,7 @@ export class AsyncQueue<T> implements Loop<T> {
   /** Like `end`, but drops the values that have not been consumed. */
   abort(error?: unknown): void {
     this.#items.length = 0;
+    this.#next = 0;
     this.end(error);
   }
 
@@ -63,13 +67,25 @@ export class AsyncQueue<T> implements Loop<T> {
     while (this.#items.length === 0 && this.#end === null) {
       await this.#wait(new Promise((resolve) => this.#waiting.push(resolve)));
     }
-    if (this.#items.length > 0) return { done: false, value: this.#items.shift() as T };
+    if (this.#items.length > 0) return { done: false, value: this.#take() };
 
     // The queue has ended. Its error is thrown only once, as a generator's is.
     const error = this.#end?.error;
     this.#end = { error: undefined };
     if (error !== undefined) throw error;
     return { done: true, value: undefined };
+  }
+
+  #take(): T {
+    const item = this.#items[this.#next] as T;
+    this.#next++;
+
+    // Values that were taken are dropped once they are the larger part of the array.
+    if (2 * this.#next > this.#items.length) {
+      this.#items.splice(0, this.#next);
+      this.#next = 0;
+    }
+    return item;
   }
 
   async return(): Promise<IteratorResult<T>> {

@@ -360,3 +360,18 @@ export function errorFor(
   const type = kinds.get(code)?.[0] ?? ZooKeeperError;
   return new type(code, path, undefined, results);
 }
+
+/**
+ * Returns a handler for `catch` that turns errors of these classes into the value, and throws all
+ * others again.
+ * @internal
+ */
+export function fallbackOn<const T>(
+  types: readonly (new (...args: never[]) => Error)[],
+  value: T,
+): (error: unknown) => T {
+  return (error) => {
+    if (types.some((type) => error instanceof type)) return value;
+    throw error;
+  };
+}

@@ -7,13 +7,12 @@
  * method makes in between pick the limit up. So plain calls pay nothing for this feature.
  */
 import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { errorFor, NoAuth, NoNode } from "./errors.ts";
+import { errorFor, fallbackOn, NoAuth, NoNode } from "./errors.ts";
 import { GUARDED_WRITES } from "./guard.ts";
 import type { Limit } from "./limit.ts";
 import { ANY_VERSION } from "./operations.ts";
 import type { ClientSession } from "./session.ts";
 import { Transaction } from "./transaction.ts";
-import { fallbackOn } from "./trees.ts";
 
 /** The reads that `linearizable` applies to. */
 const READS = [

@@ -160,6 +160,14 @@ test("servers remove only the nodes that were meant to go", async (t) => {
   ]);
 });
 
+test("ancestors that do not fit into one request are created and deleted", async () => {
+  const path = `/deep${`/${"x".repeat(500)}`.repeat(80)}`;
+  expect(await zk.create(path, null, { parents: true })).toBe(path);
+
+  await zk.deleteAll("/deep");
+  expect(await zk.exists("/deep")).toBeNull();
+});
+
 test("deleteAll deletes more children than it takes at a time", async () => {
   const transaction = zk.transaction().create("/wide");
   for (let child = 0; child < 270; child++) transaction.create(`/wide/${child}`);

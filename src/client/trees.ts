@@ -5,13 +5,12 @@
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { NoAuth, NodeExists, NoNode, NotEmpty, ZooKeeperError } from "./errors.ts";
+import { forEachInBatches, multisOf } from "./batches.ts";
+import { fallbackOn, NoAuth, NodeExists, NoNode, NotEmpty } from "./errors.ts";
 import type { CreateOptions, CreateWithParents, Data, TransactionOp } from "./operations.ts";
-import { childPath, parentOf } from "./paths.ts";
+import { parentOf } from "./paths.ts";
 import type { DataResult, MultiResult, Stat } from "./replies.ts";
-
-/** Number of children that are deleted at a time. */
-const CONCURRENT_DELETES = 256;
+import { walkPaths } from "./walk.ts";
 
 /**
  * `deleteAll` gives up on a node that still has children after this many attempts, because another
@@ -40,7 +39,8 @@ export interface NewNode {
 /**
  * Creates sibling nodes and their missing ancestors in one transaction. So it needs no permission
  * above the nearest ancestor that exists. And a crash cannot leave behind a container that never
- * had a child, which servers would never delete.
+ * had a child, which servers would never delete. Only if hundreds of ancestors are missing, the
+ * upper ones get transactions of their own.
  * @param acl the access control list of the ancestors
  * @param containers how many of the nearest ancestors are created as containers. The others are
  * persistent, because the application may keep data in them.
@@ -57,15 +57,16 @@ export async function createWithParents(
   let missing: string[] = [];
   for (;;) {
     const optionsAt = (index: number) => ({ acl, container: index >= missing.length - containers });
-    const all = [
-      ...missing.map((path, index) => ({ path, data: null, options: optionsAt(index) })),
-      ...nodes,
-    ];
+    const ancestors = missing.map((path, index) => ({ path, options: optionsAt(index) }));
+    const ops = [...ancestors, ...nodes].map((node) => ({ type: "create", ...node }) as const);
 
     try {
-      if (all.length === 1) return [await zk.create(first.path, first.data, first.options)];
-      const results = await zk.multi(all.map((node) => ({ type: "create", ...node })));
-      return results.slice(missing.length).map((result) => (result as { path: string }).path);
+      if (ops.length === 1) return [await zk.create(first.path, first.data, first.options)];
+
+      const persistent = ops.splice(0, Math.max(0, missing.length - containers));
+      const rest = persistent.length === 0 ? [] : await sendAllButLastMulti(zk, persistent);
+      const results = await zk.multi([...rest, ...ops]);
+      return results.slice(-nodes.length).map((result) => (result as { path: string }).path);
     } catch (error) {
       const wasAncestorCreated =
         error instanceof NodeExists && missing.includes(error.path as string);
@@ -89,6 +90,19 @@ export async function createWithParents(
   }
 }
 
+/** Groups the ops into multis, and returns the ops of the last one instead of sending them. */
+async function sendAllButLastMulti(
+  zk: BasicOperations,
+  ops: readonly TransactionOp[],
+): Promise<TransactionOp[]> {
+  let unsent: TransactionOp[] = [];
+  for await (const multi of multisOf(ops)) {
+    if (unsent.length > 0) await zk.multi(unsent);
+    unsent = multi;
+  }
+  return unsent;
+}
+
 /**
  * Whether a node exists. A server may answer NoAuth for a node that the client may not read, which
  * shows that the node exists.
@@ -98,52 +112,34 @@ export function nodeExists(zk: BasicOperations, path: string): Promise<boolean> 
 }
 
 /** Deletes a node and its descendants, leaves first. A node that is already gone is no error. */
-export async function deleteAll(zk: BasicOperations, path: string): Promise<void> {
-  for (let round = 1; ; round++) {
-    // The deletion is tried before the children are listed, because most nodes are leaves, and a
-    // leaf can be deleted without the permission to read it.
-    const tolerated = round < MAX_ROUNDS ? [NotEmpty] : [];
-    const isGone = await zk
-      .delete(path)
-      .then(() => true, fallbackOn([NoNode], true))
-      .catch(fallbackOn(tolerated, false));
-    if (isGone) return;
+export async function deleteAll(zk: BasicOperations, root: string): Promise<void> {
+  // Most nodes are leaves. And after this write, the walk sees all earlier writes of other clients.
+  let isGone = await deleteIfEmpty(zk, root);
 
-    const names = await zk.getChildren(path).catch(fallbackOn([NoNode], []));
-    for (let start = 0; start < names.length; start += CONCURRENT_DELETES) {
-      const deletions = names
-        .slice(start, start + CONCURRENT_DELETES)
-        .map((name) => deleteAll(zk, childPath(path, name)));
-      throwIfAnyFailed(await Promise.allSettled(deletions));
-    }
+  for (let round = 1; !isGone; round++) {
+    if (round === MAX_ROUNDS) return zk.delete(root).catch(fallbackOn([NoNode], undefined));
+
+    // A leaf can be deleted without the permission to read it. So a refusal to list a node's
+    // children counts only if that node turns out to have some.
+    const refusals = new Map<string | null, NoAuth>();
+    const onUnreadable = (error: NoAuth) => refusals.set(error.path, error);
+
+    // A session's requests are executed in order, so a parent can be in the batch of its children.
+    const paths = walkPaths(zk, root, { childrenFirst: true, onUnreadable });
+    await forEachInBatches(paths, async (path) => {
+      const wasEmpty = await deleteIfEmpty(zk, path);
+      if (!wasEmpty && refusals.has(path)) throw refusals.get(path);
+
+      refusals.delete(path);
+      if (path === root) isGone = wasEmpty;
+    });
   }
 }
 
-/**
- * Of several errors it prefers one with `outcomeUnknown`, so that the caller learns that a deletion
- * may still take effect.
- */
-function throwIfAnyFailed(outcomes: readonly PromiseSettledResult<void>[]): void {
-  const errors = outcomes.flatMap((outcome) =>
-    outcome.status === "rejected" ? outcome.reason : [],
-  );
-  if (errors.length === 0) return;
-
-  throw (
-    errors.find((error) => error instanceof ZooKeeperError && error.outcomeUnknown) ?? errors[0]
-  );
-}
-
-/**
- * Returns a handler for `catch` that turns errors of these classes into the value, and throws all
- * others again.
- */
-export function fallbackOn<const T>(
-  types: readonly (new (...args: never[]) => Error)[],
-  value: T,
-): (error: unknown) => T {
-  return (error) => {
-    if (types.some((type) => error instanceof type)) return value;
-    throw error;
-  };
+/** @returns true if the node is gone, whoever has deleted it; false if it has children */
+export function deleteIfEmpty(zk: BasicOperations, path: string): Promise<boolean> {
+  return zk
+    .delete(path)
+    .then(() => true, fallbackOn([NoNode], true))
+    .catch(fallbackOn([NotEmpty], false));
 }

@@ -6,11 +6,11 @@
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import type { ArgumentType } from "./arguments.ts";
-import { BadVersion, InvalidValue, NodeExists, NoNode } from "./errors.ts";
+import { BadVersion, fallbackOn, InvalidValue, NodeExists, NoNode } from "./errors.ts";
 import type { Limit } from "./limit.ts";
 import { type Data, OPEN_ACL, toBytes } from "./operations.ts";
 import type { Stat } from "./replies.ts";
-import { type BasicOperations, fallbackOn } from "./trees.ts";
+import type { BasicOperations } from "./trees.ts";
 
 /** One reason why a value does not fit a schema. */
 export interface SchemaIssue {

@@ -13,10 +13,9 @@
 import { isQuorum } from "../../spec/quorum.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { type ClientOptions, connect } from "../client/connect.ts";
-import { SessionExpired } from "../client/errors.ts";
+import { fallbackOn, SessionExpired } from "../client/errors.ts";
 import type { ClientInputs, ClientRuntime } from "../client/io.ts";
 import { registerRuntime } from "../client/runtime-registry.ts";
-import { fallbackOn } from "../client/trees.ts";
 import type { ZooKeeper } from "../client/zookeeper.ts";
 import { sessionPassword } from "../common/protocol/session-password.ts";
 import { CLIENT_PORT, memberConfig } from "./ensemble-config.ts";

@@ -158,7 +158,7 @@ const adminServer: Admits = async (settings, other) =>
 
 function clientConfiguration(text: string) {
   writeFileSync(file("client.cfg"), text);
-  return readClientConfiguration(file("client.cfg"));
+  return readClientConfiguration(file("client.cfg")).clientOptions;
 }
 
 const shell: Admits = (settings, other) =>

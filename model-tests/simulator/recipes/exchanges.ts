@@ -3,6 +3,8 @@
  * queues and counters, a write that was acknowledged must have happened exactly once, and one that
  * was refused must not have happened. A barrier must let nobody through too early.
  */
+
+import { fallbackOn } from "../../../src/client/errors.ts";
 import {
   ErrorCode,
   NodeExists,
@@ -19,7 +21,6 @@ import {
   openBarrier,
   passBarrier,
 } from "../../../src/client/recipes/index.ts";
-import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const PATH = `${HOME}/a/b`;

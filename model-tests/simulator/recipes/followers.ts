@@ -3,6 +3,8 @@
  * memberships and service registrations, caches, and loops over changes. They may lag during
  * faults, but afterwards each must agree with the servers.
  */
+
+import { fallbackOn } from "../../../src/client/errors.ts";
 import { NoAuth, NodeExists, NoNode, type Operations } from "../../../src/client/index.ts";
 import { childPath } from "../../../src/client/paths.ts";
 import {
@@ -14,7 +16,6 @@ import {
   registerService,
   TreeCache,
 } from "../../../src/client/recipes/index.ts";
-import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const ROOT = `${HOME}/services/web`;

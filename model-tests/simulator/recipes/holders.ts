@@ -3,6 +3,8 @@
  * run.ts. They check that no more clients hold one at a time than is allowed, that fencing tokens
  * (`fence`) increase, and that every contender gets its turn.
  */
+
+import { fallbackOn } from "../../../src/client/errors.ts";
 import {
   LeaseLost,
   NodeExists,
@@ -25,7 +27,6 @@ import {
   withLock,
 } from "../../../src/client/recipes/index.ts";
 import { type GuardedClient, guardedClient } from "../../../src/client/recipes/lease.ts";
-import { fallbackOn } from "../../../src/client/trees.ts";
 import { ACL, type CallOptions, HOME, type RecipeModel, type Stage, UNREADABLE } from "./stage.ts";
 
 const A = `${HOME}/a/lock`;

@@ -8,6 +8,7 @@
  */
 import { getEventListeners } from "node:events";
 import type { ClientRoutes } from "../../../harness/processes/testbed.ts";
+import { fallbackOn } from "../../../src/client/errors.ts";
 import {
   type Acl,
   connect,
@@ -22,7 +23,6 @@ import {
 } from "../../../src/client/index.ts";
 import { childPath } from "../../../src/client/paths.ts";
 import { callLimit, retrying } from "../../../src/client/recipes/waiting.ts";
-import { fallbackOn } from "../../../src/client/trees.ts";
 import { Random } from "../../../src/testing/random.ts";
 import type { SimulatedCluster } from "../simulated-cluster.ts";
 

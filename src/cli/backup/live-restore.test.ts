@@ -1,3 +1,4 @@
+import { Readable } from "node:stream";
 import { expect, test } from "vitest";
 import { directoryOfRunningServer } from "../../../harness/in-memory/data-directories.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
@@ -50,9 +51,13 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
   expect(changes.dataSet.map((node) => tree.path(node))).toEqual(["/app/a"]);
   expect(changes).toMatchObject({
     aclSet: [],
-    deleted: ["/app/new/child", "/app/new"],
+    deletedCount: 2,
     ephemerals: 1,
   });
+  expect(await Readable.from(changes.deletedPaths()).toArray()).toEqual([
+    "/app/new/child",
+    "/app/new",
+  ]);
 
   await applyChanges(changes, tree, zk);
 
@@ -60,8 +65,9 @@ test("a subtree is restored into a running ensemble, with ACLs, containers and s
     created: [],
     dataSet: [],
     aclSet: [],
-    deleted: [],
-    counters: [],
+    deletedCount: 0,
+    deletedPaths: expect.any(Function),
+    counters: new Map(),
     ephemerals: 1,
   });
   expect(await zk.create("/app/jobs/job-", null, { sequential: true })).toBe(

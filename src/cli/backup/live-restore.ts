@@ -6,28 +6,20 @@
  *
  * The first step compares both trees, so an interrupted restore can simply be repeated.
  */
-import type { Acl } from "../../../spec/vocabulary.ts";
+import { forEachInBatches, mapInBatches, multisOf } from "../../client/batches.ts";
 import { NoAuth, NoNode } from "../../client/errors.ts";
 import type { CreateOptions, TransactionOp } from "../../client/operations.ts";
+import { childPath } from "../../client/paths.ts";
+import { walkPaths } from "../../client/walk.ts";
 import type { ZooKeeper } from "../../client/zookeeper.ts";
 import { parentOf } from "../../common/protocol/path.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { MAX_TTL_MS } from "../../server/tree/ephemeral-owner.ts";
 import type { Znode } from "../../server/tree/store/znode-records.ts";
+import { showProgress } from "../progress-line.ts";
 import { isSameAcl, isWithin } from "./compare.ts";
 import { Refusal } from "./refusal.ts";
-
-const MAX_CONCURRENT_NODES = 200;
-
-/** Well below jute.maxbuffer, which also limits the resulting txn. */
-const MAX_MULTI_BYTES = 2 ** 18;
-
-/** Size of an op in addition to its path, data and ACL. */
-const OP_BYTES = 64;
-
-/** Size of an ACL entry in addition to its scheme and id: the permissions and two lengths. */
-const ACL_ENTRY_BYTES = 12;
 
 /** The child that is created and deleted again to raise its parent's sequence counter. */
 const COUNTER_NODE = "restored-counter";
@@ -40,22 +32,23 @@ export interface Changes {
   readonly created: readonly Znode[];
   readonly dataSet: readonly Znode[];
   readonly aclSet: readonly Znode[];
-  /** Paths that are missing in the earlier tree, children before their parents. */
-  readonly deleted: readonly string[];
+  /** Number of live nodes that the earlier tree does not have. */
+  readonly deletedCount: number;
+  /** Finds those nodes again, children before their parents. They can be too many to keep. */
+  deletedPaths(): AsyncGenerator<string>;
   /**
-   * Nodes whose counter for sequential children must be increased, with the number of children to
-   * create for that.
+   * The nodes whose sequence counter would stay below its earlier value even after the missing
+   * children are created, and by how much. A new sequential node could then get a used number.
    */
-  readonly counters: readonly { readonly path: string; readonly missing: number }[];
+  readonly counters: ReadonlyMap<Znode, number>;
   /** Number of ephemeral nodes in the earlier tree. */
   readonly ephemerals: number;
 }
 
-/** A node as it is in the running ensemble. */
+/** How a node in the running ensemble compares with the earlier one. */
 interface LiveNode {
-  readonly data: Buffer | null;
-  readonly acl: readonly Acl[];
-  readonly children: readonly string[];
+  readonly hasSameData: boolean;
+  readonly hasSameAcl: boolean;
   /** Number of children ever created. */
   readonly counter: number;
   readonly isEphemeral: boolean;
@@ -79,203 +72,191 @@ export async function compareWithLive(
   const created: Znode[] = [];
   const dataSet: Znode[] = [];
   const aclSet: Znode[] = [];
-  const deleted: string[] = [];
-  const liveCounters = new Map<Znode, number>();
+  const counters = new Map<Znode, number>();
   let ephemerals = 0;
 
+  const setShortfall = (node: Znode, count: number): void => {
+    if (count > 0) {
+      counters.set(node, count);
+    } else {
+      counters.delete(node);
+    }
+  };
+
+  const addCreation = (node: Znode): void => {
+    created.push(node);
+    setShortfall(node, tree.cversion(node));
+
+    const parent = tree.parent(node);
+    if (parent !== undefined) setShortfall(parent, (counters.get(parent) ?? 0) - 1);
+  };
+
   for (const node of ancestorsOf(tree, start)) {
-    if ((await readLiveNode(zk, tree.path(node))) === null) created.push(node);
+    if ((await readLiveNode(zk, tree, node)) === null) addCreation(node);
   }
 
-  // Walk the earlier tree breadth first, and read a batch of live nodes at a time.
-  const queue = [start];
-  while (queue.length > 0) {
-    const batch = queue.splice(0, MAX_CONCURRENT_NODES);
-    const liveNodes = await Promise.all(batch.map((node) => readLiveNode(zk, tree.path(node))));
-
-    for (const [index, node] of batch.entries()) {
-      const live = liveNodes[index]!;
-      const path = tree.path(node);
-      if (tree.ephemeralKind(node) === "ephemeral") {
-        ephemerals++;
-        continue;
-      }
-
-      // If a node is missing, so is everything below it.
-      if (live === null) {
-        for (const below of nodesBelow(tree, node)) {
-          if (tree.ephemeralKind(below) === "ephemeral") {
-            ephemerals++;
-          } else {
-            created.push(below);
-          }
-        }
-        continue;
-      }
-
-      if (live.isEphemeral) {
-        throw new Refusal(
-          `${path} cannot be restored: it is now an ephemeral node of a running session, but ` +
-            "it was not ephemeral in the backup.",
-        );
-      }
-
-      if (!isSameData(live.data, tree.data(node))) dataSet.push(node);
-      if (!isSameAcl(live.acl, tree.acl(node))) aclSet.push(node);
-      liveCounters.set(node, live.counter);
-
-      const earlierNames = new Set<string>();
-      tree.forEachChild(node, (child) => {
-        earlierNames.add(tree.name(child));
-        if (!isWithin(tree.path(child), "/zookeeper")) queue.push(child);
-      });
-
-      const newNames = live.children.filter((name) => !earlierNames.has(name));
-      for (const name of newNames) {
-        // A subtree can have more nodes than one call of `push` can have arguments.
-        for (const below of await deletablePathsBelow(zk, childOf(path, name))) deleted.push(below);
-      }
+  for await (const { node, live } of withLiveNodes(zk, tree, start)) {
+    if (tree.ephemeralKind(node) === "ephemeral") {
+      ephemerals++;
+    } else if (live === null) {
+      addCreation(node);
+    } else if (live.isEphemeral) {
+      throw new Refusal(
+        `${tree.path(node)} cannot be restored: it is now an ephemeral node of a running ` +
+          "session, but it was not ephemeral in the backup.",
+      );
+    } else {
+      if (!live.hasSameData) dataSet.push(node);
+      if (!live.hasSameAcl) aclSet.push(node);
+      setShortfall(node, tree.cversion(node) - live.counter);
     }
   }
 
-  const counters = countersToRaise(tree, liveCounters, created);
-  return { created, dataSet, aclSet, deleted, counters, ephemerals };
+  let deletedCount = 0;
+  for await (const _ of surplusPaths(zk, tree, top)) deletedCount++;
+
+  // If there is nothing to delete now, the operator is not asked, so nothing may be deleted later.
+  async function* deletedPaths(): AsyncGenerator<string> {
+    if (deletedCount > 0) yield* surplusPaths(zk, tree, top);
+  }
+
+  return { created, dataSet, aclSet, deletedCount, deletedPaths, counters, ephemerals };
 }
 
-/**
- * The nodes whose sequence counter would stay below its earlier value, even after the missing
- * children have been created. A new sequential node could then get a number that was used before.
- */
-function countersToRaise(
-  tree: DataTree,
-  liveCounters: ReadonlyMap<Znode, number>,
-  created: readonly Znode[],
-): Changes["counters"] {
-  const createdChildren = new Map<string, number>();
-  for (const node of created) {
-    const parent = parentOf(tree.path(node));
-    createdChildren.set(parent, (createdChildren.get(parent) ?? 0) + 1);
-  }
+/** Each node of the earlier subtree with its live counterpart, parents before their children. */
+async function* withLiveNodes(zk: ZooKeeper, tree: DataTree, top: Znode) {
+  // If a node is missing, so is everything below it, and that need not be read.
+  let missing: string | null = null;
+  const isKnownMissing = (node: Znode) => missing !== null && isWithin(tree.path(node), missing);
 
-  return [...liveCounters.keys(), ...created]
-    .map((node) => {
-      const path = tree.path(node);
-      const counter = (liveCounters.get(node) ?? 0) + (createdChildren.get(path) ?? 0);
-      return { path, missing: tree.cversion(node) - counter };
-    })
-    .filter(({ missing }) => missing > 0);
-}
+  const pairs = mapInBatches(restorableNodes(tree, top), async (node) => ({
+    node,
+    live: isKnownMissing(node) ? null : await readLiveNode(zk, tree, node),
+  }));
 
-/** Makes the changes in the running ensemble. They take several requests, so this is not atomic. */
-export async function applyChanges(changes: Changes, tree: DataTree, zk: ZooKeeper): Promise<void> {
-  const multis = new MultiBatcher(zk);
-
-  for (const path of changes.deleted) await multis.add({ type: "delete", path }, path.length);
-
-  for (const node of changes.created) {
-    const path = tree.path(node);
-    const data = tree.data(node);
-    await multis.add(
-      { type: "create", path, data, options: createOptionsOf(tree, node) },
-      path.length + (data?.length ?? 0) + aclBytes(tree.acl(node)),
-    );
-  }
-
-  for (const node of changes.dataSet) {
-    const path = tree.path(node);
-    const data = tree.data(node);
-    await multis.add({ type: "setData", path, data }, path.length + (data?.length ?? 0));
-  }
-
-  // A client can raise a sequence counter only by creating children.
-  for (const { path, missing } of changes.counters) {
-    const child = childOf(path, COUNTER_NODE);
-    for (let count = 0; count < missing; count++) {
-      await multis.add({ type: "create", path: child }, child.length);
-      await multis.add({ type: "delete", path: child }, child.length);
-    }
-  }
-  await multis.send();
-
-  // ACLs are set last, and from the leaves upwards, because they may also lock out this client.
-  for (let end = changes.aclSet.length; end > 0; end -= MAX_CONCURRENT_NODES) {
-    const batch = changes.aclSet.slice(Math.max(0, end - MAX_CONCURRENT_NODES), end);
-    await refuseOnNoAuth(
-      Promise.all(batch.map((node) => zk.setAcl(tree.path(node), tree.acl(node)))),
-    );
+  let count = 0;
+  for await (const pair of pairs) {
+    if (pair.live === null && !isKnownMissing(pair.node)) missing = tree.path(pair.node);
+    count++;
+    showProgress(() => `Compared ${count} nodes of the backup`);
+    yield pair;
   }
 }
 
-/** Combines several changes into one request, up to the size that servers accept. */
-class MultiBatcher {
-  readonly #zk: ZooKeeper;
-  #ops: TransactionOp[] = [];
-  #bytes = 0;
-
-  constructor(zk: ZooKeeper) {
-    this.#zk = zk;
-  }
-
-  async add(op: TransactionOp, bytes: number): Promise<void> {
-    if (this.#bytes + bytes > MAX_MULTI_BYTES) await this.send();
-    this.#ops.push(op);
-    this.#bytes += bytes + OP_BYTES;
-  }
-
-  async send(): Promise<void> {
-    const ops = this.#ops;
-    this.#ops = [];
-    this.#bytes = 0;
-    if (ops.length > 0) await refuseOnNoAuth(this.#zk.multi(ops));
+function* restorableNodes(tree: DataTree, top: Znode): Generator<Znode> {
+  for (const node of nodesBelow(tree, top)) {
+    if (node === top || !isWithin(tree.path(node), "/zookeeper")) yield node;
   }
 }
 
 /** @returns null if the node does not exist */
-async function readLiveNode(zk: ZooKeeper, path: string): Promise<LiveNode | null> {
+async function readLiveNode(zk: ZooKeeper, tree: DataTree, node: Znode): Promise<LiveNode | null> {
+  const path = tree.path(node);
   try {
-    const [{ data, stat }, { acl }, children] = await refuseOnNoAuth(
-      Promise.all([zk.getData(path), zk.getAcl(path), zk.getChildren(path)]),
-    );
-
-    // The cversion that a client sees counts creations and deletions of children.
-    const counter = (stat.cversion + stat.numChildren) / 2;
-    return { data, acl, children, counter, isEphemeral: stat.ephemeralOwner !== 0n };
+    const [{ data, stat }, { acl }] = await Promise.all([zk.getData(path), zk.getAcl(path)]);
+    return {
+      hasSameData: isSameData(data, tree.data(node)),
+      hasSameAcl: isSameAcl(acl, tree.acl(node)),
+      // The cversion that a client sees counts creations and deletions of children.
+      counter: (stat.cversion + stat.numChildren) / 2,
+      isEphemeral: stat.ephemeralOwner !== 0n,
+    };
   } catch (error) {
-    if (error instanceof NoNode) return null;
-    throw error;
+    return error instanceof NoNode ? null : refuseOnNoAuth(error);
   }
 }
 
 /**
- * The live nodes at and below `path`, children before their parents. Ephemeral nodes are left out,
- * and so are their ancestors, which cannot be deleted.
+ * The live nodes below `top` that the earlier tree does not have, children before their parents.
+ * Ephemeral nodes are left out, and so are their ancestors, which cannot be deleted.
  */
-async function deletablePathsBelow(zk: ZooKeeper, path: string): Promise<readonly string[]> {
-  if (isWithin(path, "/zookeeper")) return [];
+async function* surplusPaths(zk: ZooKeeper, tree: DataTree, top: string): AsyncGenerator<string> {
+  const skips = (path: string): boolean => {
+    const earlier = tree.get(path);
+    const wasEphemeral = earlier !== undefined && tree.ephemeralKind(earlier) === "ephemeral";
+    return wasEphemeral || isWithin(path, "/zookeeper");
+  };
+  if (skips(top)) return;
 
-  const { children, stat } = await refuseOnNoAuth(zk.getChildren2(path));
-  if (stat.ephemeralOwner !== 0n) return [];
+  const paths = walkPaths(zk, top, { childrenFirst: true, skips, onUnreadable: refuseOnNoAuth });
+  const nodes = mapInBatches(paths, async (path) => ({
+    path,
+    stat: tree.get(path) === undefined ? await zk.exists(path) : null,
+  }));
 
-  const below = await Promise.all(
-    children.map((name) => deletablePathsBelow(zk, childOf(path, name))),
-  );
-  const willBeEmpty = children.every((name, index) => below[index]!.at(-1) === childOf(path, name));
-  return willBeEmpty ? [...below.flat(), path] : below.flat();
+  // A node comes right after its descendants. So the last ephemeral node shows if it has any.
+  let lastEphemeral = "";
+  let count = 0;
+  for await (const { path, stat } of nodes) {
+    count++;
+    showProgress(() => `Visited ${count} nodes of the ensemble`);
+    if (stat === null) continue;
+
+    if (stat.ephemeralOwner !== 0n) lastEphemeral = path;
+    if (!isWithin(lastEphemeral, path)) yield path;
+  }
 }
 
-/** Turns a NoAuth error into advice for the operator. */
-async function refuseOnNoAuth<T>(answer: Promise<T>): Promise<T> {
-  try {
-    return await answer;
-  } catch (error) {
-    if (!(error instanceof NoAuth)) throw error;
+/**
+ * Makes the changes in the running ensemble. They take several requests, so this is not atomic.
+ *
+ * @param maxRequestBytes the servers' jute.maxbuffer
+ */
+export async function applyChanges(
+  changes: Changes,
+  tree: DataTree,
+  zk: ZooKeeper,
+  maxRequestBytes?: number,
+): Promise<void> {
+  let count = 0;
+  const describeProgress = () => `Made ${count} changes`;
 
-    const where = error.path === null ? "some of these nodes" : error.path;
-    throw new Refusal(
-      `This client has no permission for ${where}: ` +
-        "log in with full permissions, for example as the super user.",
-    );
+  for await (const ops of multisOf(opsOf(changes, tree), { maxRequestBytes, chroot: zk.chroot })) {
+    await zk.multi(ops).catch(refuseOnNoAuth);
+    count += ops.length;
+    showProgress(describeProgress);
   }
+
+  // ACLs are set last, and from the leaves upwards, because they may also lock out this client.
+  await forEachInBatches(changes.aclSet.toReversed(), async (node) => {
+    await zk.setAcl(tree.path(node), tree.acl(node)).catch(refuseOnNoAuth);
+    count++;
+    showProgress(describeProgress);
+  });
+}
+
+/** All changes that can be a part of a multi. */
+async function* opsOf(changes: Changes, tree: DataTree): AsyncGenerator<TransactionOp> {
+  for await (const path of changes.deletedPaths()) yield { type: "delete", path };
+
+  for (const node of changes.created) {
+    const options = createOptionsOf(tree, node);
+    yield { type: "create", path: tree.path(node), data: tree.data(node), options };
+  }
+
+  for (const node of changes.dataSet) {
+    yield { type: "setData", path: tree.path(node), data: tree.data(node) };
+  }
+
+  // A client can raise a sequence counter only by creating children.
+  for (const [node, shortfall] of changes.counters) {
+    const path = childPath(tree.path(node), COUNTER_NODE);
+    for (let count = 0; count < shortfall; count++) {
+      yield { type: "create", path };
+      yield { type: "delete", path };
+    }
+  }
+}
+
+/** Throws the error again, or in place of a NoAuth, advice for the operator. */
+function refuseOnNoAuth(error: unknown): never {
+  if (!(error instanceof NoAuth)) throw error;
+
+  const where = error.path === null ? "some of these nodes" : error.path;
+  throw new Refusal(
+    `This client has no permission for ${where}: ` +
+      "log in with full permissions, for example as the super user.",
+  );
 }
 
 /** The ancestors of a node from the top down, without the root. */
@@ -301,12 +282,4 @@ function createOptionsOf(tree: DataTree, node: Znode): CreateOptions {
 function isSameData(one: Buffer | null, other: Buffer | null): boolean {
   // Null and empty data are treated as equal, since clients use either.
   return (one ?? NO_DATA).equals(other ?? NO_DATA);
-}
-
-function aclBytes(acl: readonly Acl[]): number {
-  return acl.reduce((sum, { scheme, id }) => sum + ACL_ENTRY_BYTES + scheme.length + id.length, 0);
-}
-
-function childOf(path: string, name: string): string {
-  return path === "/" ? `/${name}` : `${path}/${name}`;
 }

@@ -57,8 +57,8 @@ function keepOnly({ tree, edits }: Database, subtree: string): void {
   }
 
   // In reverse order, children are deleted before their parents.
-  const paths = [...nodesBelow(tree, tree.root)].map((node) => tree.path(node));
-  for (const path of paths.reverse()) {
+  for (const node of [...nodesBelow(tree, tree.root)].reverse()) {
+    const path = tree.path(node);
     const isKept =
       isWithin(path, subtree) || isWithin(subtree, path) || isWithin(path, "/zookeeper");
     // With zxid 0, the deletion leaves no trace in the parent.

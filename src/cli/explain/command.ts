@@ -19,6 +19,8 @@ import { sentenceOf } from "../../common/incidents/sentences.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
+import { stdout } from "../output.ts";
+import { showProgress } from "../progress-line.ts";
 import { joinLogs, LogReader, unexplainedOutagesOf } from "./log-reader.ts";
 import { decodeTraceLine } from "./trace-decoder.ts";
 
@@ -81,9 +83,7 @@ async function explain(
   const notes = [...logged.notes, ...unexplainedOutagesOf(incarnations, incidents)];
 
   if (page !== undefined) await writePage(page, recordingOf(incarnations, incidents, notes));
-  process.stdout.write(
-    json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations),
-  );
+  stdout.print(json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations));
   return 0;
 }
 
@@ -131,6 +131,7 @@ async function readTraceOrLog(file: string): Promise<IncarnationReader | LogRead
 
   for await (const line of lines) {
     lineNumber++;
+    showProgress(() => `Reading line ${lineNumber} of ${file}`);
 
     // A server that is killed may leave an incomplete line in its trace. That is no damage if the
     // file ends there, or continues with the next start of the server.

@@ -8,6 +8,7 @@ import { existsSync } from "node:fs";
 import { BadArguments } from "../../client/errors.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
+import { stdout } from "../output.ts";
 import { formatTable } from "../table.ts";
 import { checkFiles, type FilesCheck } from "./check-files.ts";
 import { nameOf, planFor } from "./plan.ts";
@@ -197,5 +198,5 @@ function softwareText({ software, version }: Member): string {
  * Prints lines. Control characters are escaped, because servers and files provide parts of them.
  */
 function say(...lines: readonly string[]): void {
-  process.stdout.write(`${escapeLines(lines.join("\n"))}\n`);
+  stdout.print(`${escapeLines(lines.join("\n"))}\n`);
 }

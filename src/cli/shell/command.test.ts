@@ -170,3 +170,46 @@ test("a wait for the connection that fails names the address", async (t) => {
 
   expect(said).toContain(`${ensemble.connectString}: `);
 });
+
+/** A tree with this many children of /a. */
+function wide(count: number, prefix = ""): Record<string, string> {
+  return Object.fromEntries(Array.from({ length: count }, (_, at) => [`/a/${prefix}${at}`, ""]));
+}
+
+test("`tree` with --json nests the nodes", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a/b/c": "]}", "/a/d": "" } });
+  expect(JSON.parse(await cli(ensemble, "--json", "tree", "/a"))).toMatchObject({
+    name: "/a",
+    children: [
+      { name: "b", data: null, children: [{ name: "c", data: "]}", children: [] }] },
+      { name: "d", ephemeral: false, children: [] },
+    ],
+  });
+});
+
+test("`deleteall` keeps to jute.maxbuffer, and its error says how", async (t) => {
+  const tree = wide(100, "€".repeat(100));
+  const ensemble = await TestEnsemble.for(t, { tree, config: "jute.maxbuffer=8192" });
+
+  expect(await cli(ensemble, "deleteall", "/a")).toMatch(/same -Djute.maxbuffer.\n1$/);
+  expect(await cli(ensemble, "-Djute.maxbuffer=8192", "deleteall", "/a")).toBe("");
+  expect(await ensemble.tree()).toEqual({});
+});
+
+test("`deleteall` goes on if another client deletes and creates nodes", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: wide(100) });
+  const zk = ensemble.connect();
+  await zk.exists("/a/0", () => void Promise.all([zk.delete("/a/70"), zk.create("/a/80/new")]));
+
+  expect(await cli(ensemble, "deleteall", "/a", "-b", "5")).toMatch(/created nodes meanwhile.*1$/s);
+  expect(Object.keys(await ensemble.tree())).toEqual(["/a", "/a/80", "/a/80/new"]);
+  expect(await cli(ensemble, "deleteall", "/a")).toBe("");
+});
+
+test("`setAcl -R` reaches the nodes that only the new ACL makes readable", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a/b/c/d": "" } });
+  for (const path of ["/a/b/c/d", "/a/b/c"]) await cli(ensemble, "setAcl", path, "world:anyone:a");
+
+  expect(await cli(ensemble, "setAcl", "-R", "/a", "world:anyone:r")).toBe("");
+  expect(await cli(ensemble, "getAcl", "/a/b/c/d")).toContain(": r\n");
+});

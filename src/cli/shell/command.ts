@@ -11,12 +11,13 @@ import { CliError } from "../../client/shell/line-syntax.ts";
 import { errorText } from "../../client/shell/output-format.ts";
 import { Shell } from "../../client/shell/shell.ts";
 import { closestName } from "../../common/suggestion.ts";
-import { escapeLines } from "../../common/untrusted-text.ts";
 import {
-  type ClientProtection,
+  type ClientConfiguration,
   readClientConfiguration,
 } from "../../host/config/client-configuration.ts";
 import { systemProperties } from "../../server/config/properties.ts";
+import { Output } from "../output.ts";
+import { endProgress, showProgress } from "../progress-line.ts";
 import { complete } from "./completion.ts";
 
 /** The streams of the shell, which tests replace. */
@@ -31,14 +32,12 @@ export interface CliIo {
   readonly terminal: boolean;
 }
 
-interface CliOptions {
+interface CliOptions extends ClientConfiguration {
   /** The connect string. */
   readonly server: string;
   readonly timeoutMs: number;
   readonly readOnly: boolean;
   readonly waitForConnection: boolean;
-  /** The settings for TLS and SASL. */
-  readonly protection: ClientProtection;
   /** Whether to print results as JSON. */
   readonly json: boolean;
   /** The command to run; empty for the interactive shell. */
@@ -86,29 +85,24 @@ export async function cliCommand(argv: readonly string[]): Promise<number> {
  * @returns the exit code: that of the last command
  */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
-  const printError = (text: string): void => {
-    io.errors.write(escapeLines(text));
-  };
+  const errors = new Output(io.errors, { alwaysEscapes: true });
 
   try {
     const options = parseOptions(argv);
-    return await run(options, io, printError);
+    return await run(options, io, errors);
   } catch (error) {
-    printError(`${errorText(error)}\n`);
+    errors.print(`${errorText(error)}\n`);
     return error instanceof CliError ? error.exitCode : 1;
   }
 }
 
-async function run(
-  options: CliOptions,
-  io: CliIo,
-  printError: (text: string) => void,
-): Promise<number> {
-  // A terminal would obey control characters in a node's data, so they are escaped. A pipe gets the
-  // data as it is. In JSON, escaping does not change the meaning.
-  const shouldEscape = options.json || ("isTTY" in io.output && io.output.isTTY === true);
-  const print = (text: string): void => {
-    io.output.write(shouldEscape ? escapeLines(text) : text);
+async function run(options: CliOptions, io: CliIo, errors: Output): Promise<number> {
+  // In JSON, escaping control characters does not change the meaning.
+  const output = new Output(io.output, { alwaysEscapes: options.json });
+  const print = (text: string): void => output.print(text);
+  const untilPrinted = async (): Promise<void> => {
+    await output.untilPrinted();
+    await errors.untilPrinted();
   };
   if (!options.json) print(`Connecting to ${options.server}\n`);
 
@@ -118,7 +112,8 @@ async function run(
     ...options,
     interactive: options.command.length === 0,
     print,
-    printError,
+    printError: (text) => errors.print(text),
+    streaming: { printAll: (pieces) => output.printAll(pieces), untilPrinted, showProgress },
     interrupting: (printEvent) => interrupting(printEvent),
   });
 
@@ -129,9 +124,17 @@ async function run(
       await shell.run(options.command);
     } else {
       if (!options.json) print("Welcome to ZooKeeper!\n");
-      await interact(shell, io, (hook) => {
+      const lines = readLines(shell, io, (hook) => {
         interrupting = hook;
       });
+
+      for await (const line of lines) {
+        await shell.line(line);
+        endProgress();
+
+        await untilPrinted();
+        if (shell.ended || output.isClosed) break;
+      }
     }
     return shell.exitCode;
   } finally {
@@ -139,12 +142,12 @@ async function run(
   }
 }
 
-/** Reads lines and runs them, until the input ends or the user quits. */
-async function interact(
+/** The lines of the input. On a terminal, a prompt is shown whenever the next one is needed. */
+async function* readLines(
   shell: Shell,
   { input, output, terminal }: CliIo,
   setInterruption: (hook: Interruption) => void,
-): Promise<void> {
+): AsyncGenerator<string> {
   const reader = createInterface({
     input,
     terminal,
@@ -172,20 +175,28 @@ async function interact(
     reader.setPrompt(shell.prompt);
     reader.prompt(true);
   });
-  reader.on("SIGINT", () => reader.close());
 
-  showPrompt();
-  for await (const line of reader) {
-    isPrompting = false;
-    await shell.line(line);
+  reader.on("SIGINT", () => {
+    reader.close();
 
-    const isOutputClosed = output.destroyed || output.errored !== null;
-    if (shell.ended || isOutputClosed) break;
+    // A command can run for many minutes. Without its session, it ends at its next request.
+    if (!isPrompting) {
+      shell.ended = true;
+      void shell.close();
+    }
+  });
+
+  try {
     showPrompt();
+    for await (const line of reader) {
+      isPrompting = false;
+      yield line;
+      showPrompt();
+    }
+  } finally {
+    isPrompting = false;
+    reader.close();
   }
-
-  isPrompting = false;
-  reader.close();
 }
 
 /**
@@ -249,13 +260,12 @@ function parseOptions(argv: readonly string[]): CliOptions {
     }
   }
 
-  const protection = readProtection(configFile, properties);
   return {
     server,
     timeoutMs,
     readOnly,
     waitForConnection,
-    protection,
+    ...readSettings(configFile, properties),
     json,
     command: rest,
   };
@@ -268,8 +278,8 @@ function unrecognized(option: string): CliError {
   return new CliError(`Unrecognized option: ${option}${hint}`);
 }
 
-/** Reads the settings for TLS and SASL from the client's configuration file and the `-D` flags. */
-function readProtection(file: string | null, properties: readonly string[]): ClientProtection {
+/** Reads the settings from the client's configuration file and the `-D` flags. */
+function readSettings(file: string | null, properties: readonly string[]): ClientConfiguration {
   try {
     return readClientConfiguration(file, systemProperties(properties));
   } catch (error) {

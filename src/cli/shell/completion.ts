@@ -45,9 +45,9 @@ async function completePath(word: string, zk: ZooKeeper): Promise<string[]> {
 async function pathsBelow(parent: string, prefix: string, zk: ZooKeeper): Promise<string[]> {
   const names = await zk.getChildren(parent);
   return names
-    .map((name) => childPath(parent, name))
-    .filter((path) => path.startsWith(prefix))
-    .sort();
+    .filter((name) => childPath(parent, name).startsWith(prefix))
+    .sort()
+    .map((name) => childPath(parent, name));
 }
 
 /**

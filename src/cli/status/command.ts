@@ -61,8 +61,12 @@ async function status(hosts: string[], options: OptionsOf<typeof command>): Prom
   }
 
   const { servers } = asUsage(() => parseConnectString(hosts.join(",")));
-  const { tls } = asUsage(() =>
-    readClientConfiguration(options.clientConfiguration ?? null, systemProperties(options.D ?? [])),
+  const { tls } = asUsage(
+    () =>
+      readClientConfiguration(
+        options.clientConfiguration ?? null,
+        systemProperties(options.D ?? []),
+      ).clientOptions,
   );
   if (options.admin !== undefined && options.admin.length !== servers.length) {
     throw new UsageError(`--admin needs one address for each of the ${servers.length} servers.`);

@@ -1,8 +1,7 @@
-/** The input and the output that all toolkits share. */
+/** Finds and opens the files that the toolkits read. */
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { Zxid } from "../../../spec/vocabulary.ts";
-import { escapeLines } from "../../common/untrusted-text.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { type OpenDirectory, openDirectory } from "../backup/commands/places.ts";
 import { Refusal } from "../backup/refusal.ts";
@@ -36,10 +35,4 @@ export async function readSnapshot(path: string): Promise<{ database: Database; 
   const file = fileAmong(await open.directory.snapshots(), path, "snapshot");
   const { database } = await open.directory.treeIn(file);
   return { database, zxid: file.zxid };
-}
-
-/** Prints lines. Clients have chosen paths and data, so these must not control a terminal. */
-export function print(...lines: readonly string[]): void {
-  const text = `${lines.join("\n")}\n`;
-  process.stdout.write(process.stdout.isTTY ? escapeLines(text) : text);
 }

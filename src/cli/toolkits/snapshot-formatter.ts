@@ -4,7 +4,8 @@ import { javaDate } from "../../common/java-date.ts";
 import { type DataTree, newestChange, nodesBelow } from "../../server/tree/data-tree.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { commandLine, type Runnable, runnable, UsageError } from "../command-line.ts";
-import { print, readSnapshot } from "./files.ts";
+import { stdout } from "../output.ts";
+import { readSnapshot } from "./files.ts";
 
 const command = commandLine("zkSnapShotToolkit.sh", "Prints the nodes and sessions of a snapshot.")
   .argument("<snapshot>")
@@ -16,9 +17,9 @@ const run = runnable(command, async (path, { d: withData = false, json }) => {
 
   const { database, zxid } = await readSnapshot(path);
   if (json) {
-    print(ncduJson(database.tree));
+    await stdout.printAll(ncduJson(database.tree));
   } else {
-    printDetails(database, zxid, { withData });
+    await stdout.printLines(details(database, zxid, { withData }));
   }
   return 0;
 });
@@ -26,14 +27,18 @@ const run = runnable(command, async (path, { d: withData = false, json }) => {
 export const snapshotCommand: Runnable = (args) =>
   run(args.map((arg) => (arg === "-json" ? "--json" : arg)));
 
-function printDetails(database: Database, zxid: Zxid, { withData }: { withData: boolean }): void {
+function* details(
+  database: Database,
+  zxid: Zxid,
+  { withData }: { withData: boolean },
+): Generator<string> {
   const { tree, sessions } = database;
 
   // Apache counts the root twice.
-  print(`ZNode Details (count=${tree.descendantCount(tree.root) + 2}):`);
+  yield `ZNode Details (count=${tree.descendantCount(tree.root) + 2}):`;
   for (const node of nodesBelow(tree, tree.root)) {
     const data = tree.data(node) ?? Buffer.alloc(0);
-    print(
+    yield [
       "----",
       tree.path(node),
       `  cZxid = ${paddedHex(tree.czxid(node))}`,
@@ -46,15 +51,17 @@ function printDetails(database: Database, zxid: Zxid, { withData }: { withData: 
       `  aclVersion = ${tree.aversion(node)}`,
       `  ephemeralOwner = ${paddedHex(tree.ephemeralOwner(node))}`,
       withData ? `  data = ${data.toString("base64")}` : `  dataLength = ${data.length}`,
-    );
+    ].join("\n");
   }
 
-  print("----", "Session Details (sid, timeout, ephemeralCount):");
+  yield "----";
+  yield "Session Details (sid, timeout, ephemeralCount):";
   for (const [session, timeoutMs] of sessions) {
-    print(`${paddedHex(session)}, ${timeoutMs}, ${database.ephemeralsOf(session).length}`);
+    yield `${paddedHex(session)}, ${timeoutMs}, ${database.ephemeralsOf(session).length}`;
   }
 
-  print("----", `Last zxid: ${formatZxid(Math.max(zxid, newestChange(tree)) as Zxid)}`);
+  yield "----";
+  yield `Last zxid: ${formatZxid(Math.max(zxid, newestChange(tree)) as Zxid)}`;
 }
 
 /** Java's `%#016x`. */
@@ -63,15 +70,15 @@ function paddedHex(value: number | bigint): string {
 }
 
 /** The export format of ncdu, in which a node with children is a list that begins with itself. */
-function ncduJson(tree: DataTree): string {
+function* ncduJson(tree: DataTree): Generator<string> {
   const header = { progname: "SnapshotFormatter.java", progver: "0.01", timestamp: Date.now() };
-  let text = `[1,0,${JSON.stringify(header)}`;
+  yield `[1,0,${JSON.stringify(header)}`;
   let ino = 1000;
 
   // The nodes whose lists are not closed yet. A tree can be too deep for recursion.
   const open: unknown[] = [];
   for (const node of nodesBelow(tree, tree.root)) {
-    for (; open.length > 0 && open.at(-1) !== tree.parent(node); open.pop()) text += "]";
+    for (; open.length > 0 && open.at(-1) !== tree.parent(node); open.pop()) yield "]";
 
     const size = tree.data(node)?.length ?? 0;
     const name = node === tree.root ? "/" : tree.name(node);
@@ -80,8 +87,8 @@ function ncduJson(tree: DataTree): string {
 
     ino++;
     const entry = JSON.stringify({ name, asize: size, dsize: size, dev: 0, ino });
-    text += hasChildren ? `,[${entry}` : `,${entry}`;
+    yield hasChildren ? `,[${entry}` : `,${entry}`;
   }
 
-  return text + "]".repeat(open.length + 1);
+  yield `${"]".repeat(open.length + 1)}\n`;
 }

@@ -1,38 +1,53 @@
 /** The size of each subtree of a snapshot, for the toolkits that look for what takes the space. */
-import { nodesBelow } from "../../server/tree/data-tree.ts";
-import { Refusal } from "../backup/refusal.ts";
+import { type DataTree, nodesBelow } from "../../server/tree/data-tree.ts";
+import type { Znode } from "../../server/tree/store/znode-records.ts";
 import { readSnapshot } from "./files.ts";
 
 export interface Subtree {
-  readonly path: string;
-  /** 0 for the top node. */
+  /** 0 for the root. */
   readonly depth: number;
-  descendants: number;
+  readonly descendants: number;
   /** The data of the node and of all its descendants. */
-  bytes: number;
+  readonly bytes: number;
 }
 
-/** The subtrees of `top` and of all nodes below it. Each is followed by its descendants. */
-export async function subtreesIn(snapshot: string, top = "/"): Promise<Subtree[]> {
-  const { tree } = (await readSnapshot(snapshot)).database;
-  const topNode = tree.get(top);
-  if (topNode === undefined) throw new Refusal(`${snapshot} has no node ${top}.`);
+export interface MeasuredTree {
+  readonly tree: DataTree;
+  subtreeOf(node: Znode): Subtree;
+}
 
-  const nodes = [...nodesBelow(tree, topNode)];
-  const subtrees = new Map<unknown, Subtree>();
+/** Loads a snapshot, and measures all its subtrees. */
+export async function measureSnapshot(snapshot: string): Promise<MeasuredTree> {
+  const { tree } = (await readSnapshot(snapshot)).database;
+
+  // An object for each node would take more memory than the tree. So a node's handle is an index.
+  const nodes = [...nodesBelow(tree, tree.root)];
+  const length = nodes.reduce((max, node) => Math.max(max, node), 0) + 1;
+  const depths = new Uint32Array(length);
+  const descendants = new Uint32Array(length);
+  const bytes = new Float64Array(length);
+
   for (const node of nodes) {
-    const depth = (subtrees.get(tree.parent(node))?.depth ?? -1) + 1;
-    const bytes = tree.data(node)?.length ?? 0;
-    subtrees.set(node, { path: tree.path(node), depth, descendants: 0, bytes });
+    const parent = tree.parent(node);
+    if (parent !== undefined) depths[node] = depths[parent]! + 1;
+    bytes[node] = tree.data(node)?.length ?? 0;
   }
 
   // In reverse order, each subtree is complete before it is added to its parent's.
-  for (const node of nodes.slice(1).reverse()) {
-    const own = subtrees.get(node)!;
-    const parent = subtrees.get(tree.parent(node))!;
-    parent.descendants += own.descendants + 1;
-    parent.bytes += own.bytes;
+  for (const node of nodes.reverse()) {
+    const parent = tree.parent(node);
+    if (parent === undefined) continue;
+
+    descendants[parent]! += descendants[node]! + 1;
+    bytes[parent]! += bytes[node]!;
   }
 
-  return [...subtrees.values()];
+  return {
+    tree,
+    subtreeOf: (node) => ({
+      depth: depths[node]!,
+      descendants: descendants[node]!,
+      bytes: bytes[node]!,
+    }),
+  };
 }

@@ -8,7 +8,8 @@ import { LOG_HEADER_BYTES } from "../../server/persistence/log/log-format.ts";
 import { runJob } from "../backup/disk-calls.ts";
 import { Refusal } from "../backup/refusal.ts";
 import { commandLine, runnable } from "../command-line.ts";
-import { directoryOf, fileAmong, print } from "./files.ts";
+import { stdout } from "../output.ts";
+import { directoryOf, fileAmong } from "./files.ts";
 
 // Offsets in the header of a log.
 const VERSION_AT = 4;
@@ -26,7 +27,7 @@ const command = commandLine(
   .option("-c, --chop", "not supported: see zoetrope restore")
   .option("-z, --zxid <zxid>", "belongs to --chop");
 
-export const txnLogCommand = runnable(command, (path, { recover, yes, chop, zxid }) => {
+export const txnLogCommand = runnable(command, async (path, { recover, yes, chop, zxid }) => {
   if (recover || yes) {
     throw new Refusal(
       "--recover is not supported, because a new checksum would make damaged data look intact. " +
@@ -41,10 +42,11 @@ export const txnLogCommand = runnable(command, (path, { recover, yes, chop, zxid
     );
   }
 
-  return dump(path);
+  await stdout.printLines(logLines(path));
+  return 0;
 });
 
-async function dump(path: string): Promise<number> {
+async function* logLines(path: string): AsyncGenerator<string> {
   await using open = directoryOf(path);
   const file = fileAmong(await open.directory.logs(), path, "log");
   const log = new LogCursor(open.directory.disk, file);
@@ -53,14 +55,12 @@ async function dump(path: string): Promise<number> {
   if (!hasChunk) throw new Refusal(`Invalid magic number for ${file.name}`);
 
   const header = await runJob(read(open.directory.disk, "log", file.name, 0, LOG_HEADER_BYTES));
-  print(
-    `ZooKeeper Transactional Log File with dbid ${header.readBigInt64BE(DBID_AT)} ` +
-      `txnlog format version ${header.readInt32BE(VERSION_AT)}`,
-  );
+  yield `ZooKeeper Transactional Log File with dbid ${header.readBigInt64BE(DBID_AT)} ` +
+    `txnlog format version ${header.readInt32BE(VERSION_AT)}`;
 
   let count = 0;
   for (; hasChunk; hasChunk = await runJob(log.read())) {
-    for (; log.nextRecord(); count++) print(txnLine(decodeTxn(log.entry)));
+    for (; log.nextRecord(); count++) yield txnLine(decodeTxn(log.entry));
   }
 
   const rest = await runJob(log.tail());
@@ -71,8 +71,7 @@ async function dump(path: string): Promise<number> {
     );
   }
 
-  print(`EOF reached after ${count} txns.`);
-  return 0;
+  yield `EOF reached after ${count} txns.`;
 }
 
 const TIME_FORMAT = new Intl.DateTimeFormat("en-US", { dateStyle: "short", timeStyle: "long" });

@@ -577,7 +577,7 @@ export class ConnectionCore {
 
     return (
       `a reply has ${error.value} bytes, but this client accepts at most ${maxFrameBytes}. ` +
-      "Raise the option maxFrameBytes of connect"
+      "Raise the option maxFrameBytes of connect, or -Djute.maxbuffer for the shell"
     );
   }
 

@@ -20,6 +20,7 @@ import type { MultiResult as WireMultiResult } from "../../common/protocol/multi
 import { OpCode, opName, Xid } from "../../common/protocol/opcodes.ts";
 import { AuthPacket } from "../../common/protocol/records.ts";
 import { EventType } from "../../common/protocol/watch-events.ts";
+import { DEFAULT_MAX_REQUEST_BYTES } from "../batches.ts";
 import { BadArguments, ConnectionLoss, errorFor, withUnknownOutcome } from "../errors.ts";
 import type { ClientEnvironment } from "../io.ts";
 import type { Limit } from "../limit.ts";
@@ -42,9 +43,6 @@ const SLAB_BYTES = 64 * 1024;
 
 /** The start of every frame: length, xid and opcode. */
 const HEADER_BYTES = 12;
-
-/** The default of jute.maxbuffer. A server does not tell its clients its actual limit. */
-const DEFAULT_MAX_REQUEST_BYTES = 1_048_575;
 
 /**
  * After this many connections were lost with an oversized request, such a request rejects with

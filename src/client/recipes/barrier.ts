@@ -9,12 +9,14 @@
  * `ready`, which lets all in. To leave, a member deletes its child and waits until the others are
  * gone. Then `ready` is deleted, and the next round can begin.
  */
-import { BadVersion, NoAuth, NodeExists, NoNode } from "../errors.ts";
+
+import { mapInBatches } from "../batches.ts";
+import { BadVersion, fallbackOn, NoAuth, NodeExists, NoNode } from "../errors.ts";
 import { subscribe } from "../events.ts";
 import type { Limit, WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
-import { createWithParents, fallbackOn } from "../trees.ts";
+import { createWithParents } from "../trees.ts";
 import type { WatchedEvent } from "../watches.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { GuardedClient } from "./lease.ts";
@@ -227,13 +229,13 @@ class Member {
       // Once this round's `ready` is gone, nodes that were created after it belong to the next
       // round, and are not waited for.
       if (ready?.czxid !== this.#round) {
-        const stats = await Promise.all(
-          inside.map((name) =>
-            operations.exists(childPath(path, name)).catch(fallbackOn([NoAuth], null)),
-          ),
+        const stats = mapInBatches(inside, (name) =>
+          operations.exists(childPath(path, name)).catch(fallbackOn([NoAuth], null)),
         );
-        const areAllGone = stats.every((stat) => stat === null || stat.czxid > this.#round);
-        return areAllGone ? true : undefined;
+        for await (const stat of stats) {
+          if (stat !== null && stat.czxid <= this.#round) return undefined;
+        }
+        return true;
       }
 
       // A member from kazoo would wait for `ready` to go, as if it were another member.

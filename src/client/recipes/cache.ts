@@ -7,11 +7,11 @@
 
 import { FUNCTION, requireOptions, SIGNAL } from "../arguments.ts";
 import { AsyncQueue, type Loop } from "../async-queue.ts";
-import { ClientClosed, InvalidValue, NoAuth, NoNode } from "../errors.ts";
+import { forEachInBatches, type Sequence } from "../batches.ts";
+import { ClientClosed, fallbackOn, InvalidValue, NoAuth, NoNode } from "../errors.ts";
 import { type Limit, trackWaits, type WaitOptions } from "../limit.ts";
-import { childPath, parentOf } from "../paths.ts";
+import { parentOf } from "../paths.ts";
 import type { DataResult } from "../replies.ts";
-import { fallbackOn } from "../trees.ts";
 import {
   decode,
   FORMAT,
@@ -21,6 +21,7 @@ import {
   type NodeValue,
   type ValueOf,
 } from "../values.ts";
+import { walkPaths } from "../walk.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import type { FollowOptions } from "./options.ts";
 import { Changes, callLimit, follow, retrying, workLimit } from "./waiting.ts";
@@ -256,7 +257,7 @@ export class TreeCache<T = string> implements AsyncDisposable {
         // Null means that any node may have changed: at the beginning, and after a reconnect.
         const changed = await changes.next();
         const read = (zk: Operations) =>
-          changed === null ? this.#readAll(zk) : this.#readSome(zk, [...changed]);
+          changed === null ? this.#readAll(zk) : this.#readSome(zk, changed);
         const nodes = await retrying(this.#zk, this.#root, this.#limit, read);
 
         // A schema may be asynchronous. All is decoded first, so that the cache changes at once.
@@ -282,30 +283,23 @@ export class TreeCache<T = string> implements AsyncDisposable {
   /** Reads these nodes. A missing one is null in the result. */
   async #readSome(
     zk: Operations,
-    paths: readonly string[],
+    paths: Sequence<string>,
   ): Promise<Map<string, DataResult | null>> {
-    const nodes = await Promise.all(
-      paths.map((path) => zk.getData(path).catch(this.#nullIfUnreadable(path))),
-    );
-    return new Map(paths.map((path, index) => [path, nodes[index] ?? null]));
+    const found = new Map<string, DataResult | null>();
+    await forEachInBatches(paths, async (path) => {
+      found.set(path, await zk.getData(path).catch(this.#nullIfUnreadable(path)));
+    });
+    return found;
   }
 
   /** Reads the whole tree. A cached node that no longer exists is null in the result. */
   async #readAll(zk: Operations): Promise<Map<string, DataResult | null>> {
-    const found = new Map<string, DataResult | null>(
-      [...this.#nodes.keys()].map((path) => [path, null]),
-    );
+    // If the root may not be read, the reading of its data fails.
+    const found = await this.#readSome(zk, walkPaths(zk, this.#root, { onUnreadable: () => {} }));
 
-    const visit = async (path: string): Promise<void> => {
-      const [node, names] = await Promise.all([
-        zk.getData(path).catch(this.#nullIfUnreadable(path)),
-        zk.getChildren(path).catch(this.#nullIfUnreadable(path)),
-      ]);
-      found.set(path, node);
-      await Promise.all((names ?? []).map((name) => visit(childPath(path, name))));
-    };
-
-    await visit(this.#root);
+    for (const path of this.#nodes.keys()) {
+      if (!found.has(path)) found.set(path, null);
+    }
     return found;
   }
 

@@ -5,10 +5,9 @@
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ACL, INTEGER, oneOf, requireOptions, requireType } from "../arguments.ts";
-import { NoNode } from "../errors.ts";
+import { fallbackOn, NoNode } from "../errors.ts";
 import type { WaitOptions } from "../limit.ts";
 import { OPEN_ACL } from "../operations.ts";
-import { fallbackOn } from "../trees.ts";
 import type { GuardedClient } from "./lease.ts";
 import type { ReadOptions } from "./options.ts";
 import { limitsOf } from "./waiting.ts";

@@ -6,10 +6,9 @@
 
 import { oneOf } from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
-import { NoNode } from "../errors.ts";
+import { fallbackOn, NoNode } from "../errors.ts";
 import type { Data } from "../operations.ts";
 import { childPath } from "../paths.ts";
-import { fallbackOn } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { contend } from "./contender.ts";
 import type { Lease } from "./lease.ts";

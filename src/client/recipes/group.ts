@@ -3,11 +3,11 @@
  * child of the group's node, named by its id. Members that this client may not read are left out.
  */
 import type { Loop } from "../async-queue.ts";
-import { BadArguments, NoAuth, NoNode } from "../errors.ts";
+import { forEachInBatches } from "../batches.ts";
+import { BadArguments, fallbackOn, NoAuth, NoNode } from "../errors.ts";
 import { catchUp } from "../limited-operations.ts";
 import type { Data } from "../operations.ts";
 import { childPath, nameOf, parentOf } from "../paths.ts";
-import { fallbackOn } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { type KeptNode, keepNodeInContainers } from "./kept-node.ts";
 import type { FollowOptions, ReadOptions, RecipeOptions } from "./options.ts";
@@ -121,14 +121,10 @@ async function readMembers(
   path: string,
   names: readonly string[],
 ): Promise<Members> {
-  const reads = names.map((name) =>
-    zk.getData(childPath(path, name)).catch(fallbackOn([NoNode, NoAuth], null)),
-  );
-  const nodes = await Promise.all(reads);
-
   const members = new Map<string, Buffer | null>();
-  for (const [index, node] of nodes.entries()) {
-    if (node !== null) members.set(names[index]!, node.data);
-  }
+  await forEachInBatches(names, async (name) => {
+    const node = await zk.getData(childPath(path, name)).catch(fallbackOn([NoNode, NoAuth], null));
+    if (node !== null) members.set(name, node.data);
+  });
   return members;
 }

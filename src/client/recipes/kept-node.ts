@@ -5,11 +5,11 @@
  */
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
-import { BadVersion, NodeExists, NoNode, OperationTimeout } from "../errors.ts";
+import { BadVersion, fallbackOn, NodeExists, NoNode, OperationTimeout } from "../errors.ts";
 import { Limit } from "../limit.ts";
 import { catchUp } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
-import { createWithParents, fallbackOn } from "../trees.ts";
+import { createWithParents } from "../trees.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
 import { copyRecipeData, type RecipeOptions } from "./options.ts";
 import { Changes, callLimit, retrying, waitBriefly, waitUntil, workLimit } from "./waiting.ts";

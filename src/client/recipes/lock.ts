@@ -9,9 +9,8 @@
  */
 
 import { FUNCTION, requireType, TEXTS } from "../arguments.ts";
-import { LeaseLost } from "../errors.ts";
+import { fallbackOn, LeaseLost } from "../errors.ts";
 import { Limit } from "../limit.ts";
-import { fallbackOn } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import { type Contest, contend, Taken } from "./contender.ts";
 import { type GuardedClient, guardedClient, type Lease, updatedOnRead } from "./lease.ts";

@@ -2,9 +2,9 @@
  * Helpers for the nodes that recipes create: their parents, unique names, and the order of
  * sequential nodes.
  */
-import { NodeExists } from "../errors.ts";
+import { fallbackOn, NodeExists } from "../errors.ts";
 import { OPEN_ACL } from "../operations.ts";
-import { fallbackOn, nodeExists } from "../trees.ts";
+import { nodeExists } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import type { RecipeOptions } from "./options.ts";
 import { callLimit, retrying } from "./waiting.ts";

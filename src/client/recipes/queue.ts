@@ -4,12 +4,11 @@
  * reads the first item and deletes it, and the item belongs to the consumer whose deletion
  * succeeds.
  */
-import { NoAuth, NoNode, NotEmpty } from "../errors.ts";
+import { fallbackOn, NoAuth, NoNode, NotEmpty } from "../errors.ts";
 import type { Limit } from "../limit.ts";
 import { underLimit } from "../limited-operations.ts";
 import { type Data, OPEN_ACL } from "../operations.ts";
 import { childPath } from "../paths.ts";
-import { fallbackOn } from "../trees.ts";
 import type { ZooKeeper } from "../zookeeper.ts";
 import type { GuardedClient } from "./lease.ts";
 import { sortBySequence } from "./nodes.ts";

@@ -2,6 +2,8 @@
  * What a command of the shell is. The shell (shell.ts) is Zoetrope's counterpart of zkCli. It
  * parses a line, looks the command up in commands.ts, and runs it with a `CommandScope`.
  */
+
+import type { Sequence } from "../batches.ts";
 import type { Watcher, ZooKeeper } from "../index.ts";
 import type { Arguments } from "./line-syntax.ts";
 
@@ -18,8 +20,20 @@ export interface CommandScope {
   /** Whether commands are typed interactively. */
   readonly interactive: boolean;
 
+  /** The servers' jute.maxbuffer, if the user has given it. */
+  readonly maxRequestBytes: number | undefined;
+
   /** Prints text to the standard output, without adding a newline. */
   print(text: string): void;
+
+  /** Prints output of any length, only as fast as it is read. Stops early if nobody reads it. */
+  printAll(pieces: Sequence<string>): Promise<void>;
+
+  /** Resolves when the readers of both outputs have taken what was printed so far. */
+  untilPrinted(): Promise<void>;
+
+  /** Says how far the command is. `describe` is called only when a terminal needs a new text. */
+  showProgress(describe: () => string): void;
 
   /** Prints a result: with `--json` the value itself, otherwise its text. */
   show(value: unknown, text: () => string): void;

@@ -14,14 +14,13 @@ import {
   errorFor,
   type Watcher,
   type WatchType,
-  type ZooKeeperError,
 } from "../index.ts";
 import type { Command, CommandScope } from "./command.ts";
 import { type Arguments, CliError, parseBase64, parseInteger } from "./line-syntax.ts";
-import { aclText, hexDump, listText, parseAcl, statText, withoutAdvice } from "./output-format.ts";
+import { aclText, hexDump, jsonText, listText, parseAcl, statText } from "./output-format.ts";
 import { delquota, listquota, setquota } from "./quota-commands.ts";
 import { config, reconfig } from "./reconfig-commands.ts";
-import { deleteSubtree, visitSubtree } from "./subtree.ts";
+import { deleteSubtree, setAclOfSubtree, subtreeLines } from "./subtree.ts";
 import { tree, watch } from "./view-commands.ts";
 
 /** How many nodes `deleteall` deletes with one request, unless `-b` says otherwise. */
@@ -58,17 +57,34 @@ const ls: Command = {
     const watcher = watcherIfWanted(scope, args, "ls", "[-w] path");
 
     if (args.has("R")) {
-      await visitSubtree(scope.zk, path, watcher, (visited) => scope.print(`${visited}\n`));
+      await scope.printAll(subtreeLines(scope.zk, path, watcher));
       return;
     }
 
     const { children, stat } = await scope.zk.getChildren2(path, watcher);
-    scope.show(
-      { children: [...children].sort(), stat },
-      () => `${listText(children)}\n${args.has("s") ? statText(stat) : ""}`,
-    );
+    const names = [...children].sort();
+    if (scope.json) {
+      const end = `],"stat":${jsonText(stat)}}\n`;
+      await scope.printAll(listPieces('{"children":[', names, ",", end, JSON.stringify));
+    } else {
+      await scope.printAll(listPieces("[", names, ", ", "]\n"));
+      if (args.has("s")) scope.print(statText(stat));
+    }
   },
 };
+
+/** The text of a list in pieces, because millions of names should not be copied into one string. */
+function* listPieces(
+  start: string,
+  names: readonly string[],
+  separator: string,
+  end: string,
+  format = (name: string) => name,
+): Generator<string> {
+  yield start;
+  for (const [at, name] of names.entries()) yield (at === 0 ? "" : separator) + format(name);
+  yield end;
+}
 
 const get: Command = {
   usage: "[-s] [-w] [-b] [-x] path",
@@ -192,8 +208,7 @@ const deleteall: Command = {
       throw new CliError("-b argument must be an int value");
     }
 
-    const success = await deleteSubtree(scope.zk, path, Number(batch));
-    if (!success) throw new CliError("Failed to delete some node(s) in the subtree!");
+    await deleteSubtree(scope, path, Number(batch));
   },
 };
 
@@ -232,12 +247,7 @@ const setAcl: Command = {
       return;
     }
 
-    // A node that refuses the change does not stop the walk.
-    await visitSubtree(scope.zk, path, undefined, async (visited) => {
-      await scope.zk
-        .setAcl(visited, acl, version)
-        .catch((error: ZooKeeperError) => scope.printErrorLine(withoutAdvice(error)));
-    });
+    await setAclOfSubtree(scope, path, acl, version);
   },
 };
 

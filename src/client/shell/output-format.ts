@@ -3,7 +3,7 @@
  * those of zkCli (org.apache.zookeeper.cli), odd spelling included, because scripts parse them.
  */
 
-import { formatSessionId, formatZxid } from "../../../spec/vocabulary.ts";
+import { formatSessionId, formatZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
 import { javaMessage, withUnknownOutcome } from "../errors.ts";
 import {
@@ -191,4 +191,11 @@ export function hexDump(data: Buffer): string {
   }
 
   return [...DUMP_HEAD, ...rows, DUMP_RULE].join("\n");
+}
+
+/** A value as JSON. Session ids are too large for JSON numbers, so they become strings. */
+export function jsonText(value: unknown): string {
+  return JSON.stringify(value, (_key, part) =>
+    typeof part === "bigint" ? formatSessionId(part as SessionId) : part,
+  );
 }

@@ -6,9 +6,10 @@
  * `/zookeeper/quota/a/b`: clients write the limits to `zookeeper_limits`, and servers keep the
  * current use in `zookeeper_stats`.
  */
+
+import { fallbackOn } from "../errors.ts";
 import { NodeExists, NoNode, type ZooKeeper } from "../index.ts";
 import { childPath } from "../paths.ts";
-import { fallbackOn } from "../trees.ts";
 import type { Command } from "./command.ts";
 import { type Arguments, CliError } from "./line-syntax.ts";
 

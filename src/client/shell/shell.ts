@@ -3,20 +3,18 @@
  * executes command lines. It does no terminal I/O itself, so that both `zoetrope cli` and the web
  * pages can use it. The commands that work on nodes are in commands.ts.
  */
-import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { closestName } from "../../common/suggestion.ts";
 import {
   type ClientOptions,
   type ClientPhase,
   connect,
-  type SessionId,
   type WatchedEvent,
   type ZooKeeper,
 } from "../index.ts";
 import type { CommandScope } from "./command.ts";
 import { COMMANDS } from "./commands.ts";
 import { CliError, COMMAND_NOT_FOUND, parseArguments, splitLine } from "./line-syntax.ts";
-import { errorText, eventText } from "./output-format.ts";
+import { errorText, eventText, jsonText } from "./output-format.ts";
 
 /** Where a shell connects to, and how it prints. */
 export interface ShellOptions {
@@ -26,8 +24,10 @@ export interface ShellOptions {
   readonly timeoutMs: number;
   /** Whether to accept a server without a quorum. */
   readonly readOnly: boolean;
-  /** TLS options and credentials. */
-  readonly protection?: Pick<ClientOptions, "tls" | "sasl">;
+  /** TLS options, credentials, and the limit for replies. */
+  readonly clientOptions?: Pick<ClientOptions, "tls" | "sasl" | "maxFrameBytes">;
+  /** The servers' jute.maxbuffer. */
+  readonly maxRequestBytes?: number;
   /** Whether to print only results, as one line of JSON each. */
   readonly json?: boolean;
   /** Whether the shell is interactive, rather than running a single command. */
@@ -36,6 +36,8 @@ export interface ShellOptions {
   readonly print: (text: string) => void;
   /** Writes to the error output. */
   readonly printError: (text: string) => void;
+  /** For outputs whose reader may be slow. Without it, everything goes to `print` at once. */
+  readonly streaming?: Pick<CommandScope, "printAll" | "untilPrinted" | "showProgress">;
   /** Wraps the printing of asynchronous output, such as a watch event while a prompt is shown. */
   readonly interrupting?: (print: () => void) => void;
 }
@@ -227,7 +229,7 @@ export class Shell {
   }
 
   #connect(server: string): ZooKeeper {
-    const { timeoutMs, readOnly, protection } = this.#options;
+    const { timeoutMs, readOnly, clientOptions } = this.#options;
 
     // As in zkCli, only a server can expire the session, and no new session follows by itself.
     const zk = connect(server, {
@@ -235,7 +237,7 @@ export class Shell {
       renewSession: false,
       localExpiry: false,
       readOnly,
-      ...protection,
+      ...clientOptions,
     });
 
     this.#server = server;
@@ -265,13 +267,20 @@ export class Shell {
       zk: this.#zk,
       json,
       interactive,
-      show: (value, text) => print(json ? `${JSON.stringify(value, sessionIdsAsText)}\n` : text()),
+      maxRequestBytes: this.#options.maxRequestBytes,
+      show: (value, text) => print(json ? `${jsonText(value)}\n` : text()),
       watcher: (event) => {
         // The session itself reports its end once, so the watcher ignores that event.
         if (event.type !== "None") this.#printEvent(event);
       },
       print,
       printErrorLine: (line) => printError(`${line}\n`),
+      async printAll(pieces) {
+        for await (const piece of pieces) print(piece);
+      },
+      untilPrinted: async () => {},
+      showProgress: () => {},
+      ...this.#options.streaming,
     };
   }
 }
@@ -281,12 +290,4 @@ function commandNotFound(name: string): CliError {
   const meant = closestName(name, Shell.commandNames);
   const hint = meant === undefined ? "" : `\nDid you mean ${meant}?`;
   return new CliError(`Command not found: Command not found ${name}${hint}`, COMMAND_NOT_FOUND);
-}
-
-/**
- * A replacer for `JSON.stringify`. Session ids are too large for JSON numbers, so they become
- * strings.
- */
-function sessionIdsAsText(_key: string, value: unknown): unknown {
-  return typeof value === "bigint" ? formatSessionId(value as SessionId) : value;
 }

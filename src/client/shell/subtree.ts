@@ -1,95 +1,133 @@
-/**
- * Walks over subtrees for the shell's recursive commands, in the same order as zkCli
- * (org.apache.zookeeper.ZKUtil). The tree may change during a walk, so the result is not a
- * consistent snapshot.
- */
-import { NoNode, type Watcher, type ZooKeeper } from "../index.ts";
+/** What the shell's recursive commands do with a subtree (ZKUtil in Apache ZooKeeper). */
+import { forEachInBatches, multisOf } from "../batches.ts";
+import { fallbackOn } from "../errors.ts";
+import {
+  type Acl,
+  ConnectionLoss,
+  NoNode,
+  NotEmpty,
+  type TransactionOp,
+  type Watcher,
+  type ZooKeeper,
+  ZooKeeperError,
+} from "../index.ts";
 import { childPath } from "../paths.ts";
+import { deleteIfEmpty } from "../trees.ts";
+import { walkPaths, walkTree } from "../walk.ts";
+import type { CommandScope } from "./command.ts";
+import { CliError } from "./line-syntax.ts";
+import { errorText, withoutAdvice } from "./output-format.ts";
 
 /**
- * Calls `visit` for the root and each node below it. All children of a node are visited, sorted by
- * name, before any of their own children.
+ * The lines of `ls -R`. As in zkCli, all children of a node come before any of their own children.
  * @param watcher is set on the root's data and on every list of children
  */
-export async function visitSubtree(
+export async function* subtreeLines(
   zk: ZooKeeper,
   root: string,
   watcher: Watcher | undefined,
-  visit: (path: string) => void | Promise<void>,
-): Promise<void> {
+): AsyncGenerator<string> {
   await zk.getData(root, watcher);
-  await visit(root);
-  await visitChildren(zk, root, watcher, visit);
-}
+  yield `${root}\n`;
 
-async function visitChildren(
-  zk: ZooKeeper,
-  path: string,
-  watcher: Watcher | undefined,
-  visit: (path: string) => void | Promise<void>,
-): Promise<void> {
-  const children = await childrenUnlessGone(zk, path, watcher);
-  const paths = [...children].sort().map((name) => childPath(path, name));
-  for (const child of paths) await visit(child);
-  for (const child of paths) await visitChildren(zk, child, watcher, visit);
-}
-
-async function childrenUnlessGone(
-  zk: ZooKeeper,
-  path: string,
-  watcher: Watcher | undefined,
-): Promise<readonly string[]> {
-  try {
-    return await zk.getChildren(path, watcher);
-  } catch (error) {
-    // Deleted since its parent was listed.
-    if (error instanceof NoNode) return [];
-    throw error;
+  const reader = {
+    exists: (path: string) => zk.exists(path),
+    getChildren: (path: string) => zk.getChildren(path, watcher),
+  };
+  for await (const { path, children } of walkTree(reader, root, { readsAhead: !watcher })) {
+    for (const name of children) yield `${childPath(path, name)}\n`;
   }
 }
-
-/** Number of batches that are sent before their replies are awaited. */
-const CONCURRENT_BATCHES = 10;
 
 /**
- * Deletes a node and everything below it, leaves first, in multis of `batchSize`. If one node
- * cannot be deleted, its whole batch remains.
- * @returns whether everything was deleted
+ * `setAcl -R`. A node gets its ACL before the walk enters it, so the new ACL can make it readable.
+ * A node that refuses the change is reported, and does not stop the walk.
  */
-export async function deleteSubtree(
-  zk: ZooKeeper,
+export async function setAclOfSubtree(
+  scope: CommandScope,
   root: string,
-  batchSize: number,
-): Promise<boolean> {
-  const paths = await listLevelByLevel(zk, root);
-  paths.reverse();
+  acl: readonly Acl[],
+  version: number,
+): Promise<void> {
+  const { zk } = scope;
+  let count = 0;
 
-  const batches: string[][] = [];
-  for (let start = 0; start < paths.length; start += batchSize) {
-    batches.push(paths.slice(start, start + batchSize));
-  }
+  const change = async (path: string): Promise<void> => {
+    try {
+      await zk.setAcl(path, acl, version);
+      count++;
+      scope.showProgress(() => `Changed ${count} ACLs`);
+    } catch (error) {
+      // Without its connection, the command would skip many nodes, and still end with success.
+      if (!(error instanceof ZooKeeperError) || zk.state !== "connected") throw error;
+      scope.printErrorLine(withoutAdvice(error));
+      await scope.untilPrinted();
+    }
+  };
 
-  // A session's requests are executed in order, so children go before their parents.
-  while (batches.length > 0) {
-    const deletions = batches
-      .splice(0, CONCURRENT_BATCHES)
-      .map((batch) => zk.multi(batch.map((path) => ({ type: "delete", path }))));
-    const results = await Promise.allSettled(deletions);
-    if (results.some(({ status }) => status === "rejected")) return false;
+  await zk.getData(root);
+  await change(root);
+  for await (const { path, children } of walkTree(zk, root)) {
+    await forEachInBatches(children, (name) => change(childPath(path, name)));
   }
-  return true;
 }
 
-/** The paths of a subtree in breadth-first order. */
-async function listLevelByLevel(zk: ZooKeeper, root: string): Promise<string[]> {
-  const paths = [root];
-  let level = [root];
+/** zkCli's words, which scripts may look for. */
+const DELETION_FAILED = "Failed to delete some node(s) in the subtree!";
 
-  while (level.length > 0) {
-    const parents = level;
-    const lists = await Promise.all(parents.map((path) => zk.getChildren(path)));
-    level = lists.flatMap((names, index) => names.map((name) => childPath(parents[index]!, name)));
-    for (const path of level) paths.push(path);
+/**
+ * `deleteall`: deletes a node and everything below it, leaves first, in multis of at most `maxOps`.
+ * If a server refuses to delete a node, the whole multi of that node remains, and the command ends.
+ */
+export async function deleteSubtree(
+  { zk, maxRequestBytes, showProgress }: CommandScope,
+  root: string,
+  maxOps: number,
+): Promise<void> {
+  // For the walk, a missing root would be no error.
+  await zk.getData(root);
+
+  const limits = { maxOps, maxRequestBytes, chroot: zk.chroot };
+  let count = 0;
+  for await (const deletions of multisOf(deletionsBelow(zk, root), limits)) {
+    await deleteTogether(zk, deletions, root).catch(explainFailure);
+    count += deletions.length;
+    showProgress(() => `Deleted ${count} nodes`);
   }
-  return paths;
+}
+
+async function* deletionsBelow(zk: ZooKeeper, root: string): AsyncGenerator<TransactionOp> {
+  for await (const path of walkPaths(zk, root, { childrenFirst: true })) {
+    yield { type: "delete", path };
+  }
+}
+
+async function deleteTogether(
+  zk: ZooKeeper,
+  deletions: readonly TransactionOp[],
+  root: string,
+): Promise<void> {
+  const results = await zk.multi(deletions).catch(fallbackOn([NoNode, NotEmpty], null));
+  if (results !== null) return;
+
+  // The subtree has changed since it was listed. That must not keep the other nodes alive.
+  await forEachInBatches(deletions, async ({ path }) => {
+    const isGone = await deleteIfEmpty(zk, path);
+    if (!isGone && path === root) {
+      throw new Error(
+        "Other clients have created nodes meanwhile. Only those and their ancestors remain.",
+      );
+    }
+  });
+}
+
+function explainFailure(error: unknown): never {
+  const lines = [DELETION_FAILED, errorText(error)];
+  if (error instanceof ConnectionLoss) {
+    lines.push(
+      "Repeat the command to delete the rest. If the servers have a lower jute.maxbuffer than " +
+        "the default, start the shell with the same -Djute.maxbuffer.",
+    );
+  }
+  throw new CliError(lines.join("\n"));
 }

@@ -1,8 +1,8 @@
 /**
- * Reads the TLS and login settings of the command line clients, from `-D` flags and from the file
+ * Reads the settings of the command line clients, from `-D` flags and from the file
  * that zkCli's option `-client-configuration` names. The keys are those of Apache's Java client:
- * `zookeeper.client.secure`, `zookeeper.ssl.*` and `java.security.auth.login.config`. Most of them
- * are keys of a server too, so the server's rules parse them.
+ * `zookeeper.client.secure`, `zookeeper.ssl.*`, `java.security.auth.login.config` and
+ * `jute.maxbuffer`. Most of them are keys of a server too, so its rules parse them.
  */
 import { readFileSync } from "node:fs";
 import type { ConnectionOptions } from "node:tls";
@@ -20,11 +20,20 @@ import { StartError } from "../start-error.ts";
 import { hostMismatch } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";
 
-/** Options for `connect`; a missing one means a plain connection, or no login. */
-export interface ClientProtection {
-  readonly tls?: ConnectionOptions;
-  readonly sasl?: { readonly username: string; readonly password: string };
+export interface ClientConfiguration {
+  /** Options for `connect`; a missing one means a plain connection, or no login. */
+  readonly clientOptions: {
+    readonly tls?: ConnectionOptions;
+    readonly sasl?: { readonly username: string; readonly password: string };
+    readonly maxFrameBytes: number;
+  };
+
+  /** The longest request that the servers take, as far as the user has told. */
+  readonly maxRequestBytes: number;
 }
+
+/** A tool must be able to read each list of children that a server with its defaults sends. */
+const MIN_REPLY_LIMIT_BYTES = 2 * DEFAULTS.maxListBytes;
 
 const COMMAND_LINE: Place = { file: "command line", line: null };
 
@@ -35,7 +44,7 @@ const COMMAND_LINE: Place = { file: "command line", line: null };
 export function readClientConfiguration(
   file: string | null,
   properties: ReadonlyMap<string, string> = new Map(),
-): ClientProtection {
+): ClientConfiguration {
   const settings: MutableSettings = { ...DEFAULTS };
   let usesTls = false;
   let section = "Client";
@@ -97,7 +106,12 @@ export function readClientConfiguration(
     );
   }
 
-  return { ...(usesTls ? { tls: tlsOptions(settings) } : {}), ...(sasl ? { sasl } : {}) };
+  const clientOptions = {
+    ...(usesTls ? { tls: tlsOptions(settings) } : {}),
+    ...(sasl ? { sasl } : {}),
+    maxFrameBytes: Math.max(MIN_REPLY_LIMIT_BYTES, settings.juteMaxBuffer),
+  };
+  return { clientOptions, maxRequestBytes: settings.juteMaxBuffer };
 }
 
 function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {

@@ -12,6 +12,7 @@ import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { createProcessLogger } from "../../../host/logging/logger.ts";
 import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { endProgress } from "../../progress-line.ts";
 import { handleSignals } from "../../signals.ts";
 import { Backup, type PassResult } from "../backup.ts";
 import { runJob } from "../disk-calls.ts";
@@ -47,7 +48,12 @@ export async function backup(
     throw new Refusal(`--keep must be a number of snapshots, at least 1, not ${options.keep}.`);
   }
 
-  const logger = createProcessLogger();
+  const processLogger = createProcessLogger();
+  const logger: Logger = (message) => {
+    endProgress();
+    processLogger(message);
+  };
+
   const stopped = new AbortController();
   handleSignals({
     stop: () => stopped.abort(),
@@ -100,6 +106,7 @@ export async function backup(
         logger({ level: "warn", message: error.message });
       }
 
+      endProgress();
       if (isLastPass) return 0;
       await sleepUnlessAborted(PASS_INTERVAL_MS, stopped.signal);
     }

@@ -41,7 +41,11 @@ beforeEach(() => {
 
 async function run(command: keyof typeof COMMANDS, ...args: readonly string[]): Promise<string> {
   const lines: unknown[] = [];
-  const take = (text: unknown): boolean => lines.push(text) > 0;
+  const take = (text: unknown, onWritten?: unknown): boolean => {
+    lines.push(text);
+    if (typeof onWritten === "function") onWritten();
+    return true;
+  };
   const spies = [process.stdout, process.stderr].map((stream) =>
     vi.spyOn(stream, "write").mockImplementation(take),
   );

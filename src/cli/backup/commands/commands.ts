@@ -4,11 +4,11 @@
  */
 
 import { ZooKeeperError } from "../../../client/errors.ts";
-import { escapeLines } from "../../../common/untrusted-text.ts";
 import { StartError } from "../../../host/start-error.ts";
 import { ConfigError } from "../../../server/config/config.ts";
 import { EpochError } from "../../../server/persistence/new-history.ts";
 import { type Runnable, runnable } from "../../command-line.ts";
+import { stderr } from "../../output.ts";
 import { Refusal } from "../refusal.ts";
 import { backup, backupCommandLine } from "./backup.ts";
 import { compare, compareCommandLine } from "./compare.ts";
@@ -45,7 +45,7 @@ export function withErrorMessages(command: Runnable, failureExitCode = 1): Runna
       // The errors of the client already have their cause in their message.
       const reason = error.cause instanceof Error ? error.cause.message : "";
       const cause = error.message.includes(reason) ? "" : `: ${reason}`;
-      process.stderr.write(escapeLines(`${error.message}${cause}\n`));
+      stderr.print(`${error.message}${cause}\n`);
       return failureExitCode;
     }
   };

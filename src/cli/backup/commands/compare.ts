@@ -4,6 +4,7 @@ import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { differences } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
@@ -40,19 +41,22 @@ export async function compare(
     loadTree(firstPlace, first.directory, zxid),
     loadTree(secondPlace, second.directory, zxid),
   ]);
-  process.stdout.write(
+  stdout.print(
     `${one} at ${formatZxid(firstDatabase.lastProcessedZxid)}, ` +
       `${other} at ${formatZxid(secondDatabase.lastProcessedZxid)}\n`,
   );
 
   let count = 0;
-  for (const { path, only, what } of differences(firstDatabase.tree, secondDatabase.tree)) {
-    count++;
-    const where = only === "first" ? `only in ${one}` : `only in ${other}`;
-    process.stdout.write(`${escapeControls(path)}  ${only === null ? what.join("; ") : where}\n`);
+  function* lines(): Generator<string> {
+    for (const { path, only, what } of differences(firstDatabase.tree, secondDatabase.tree)) {
+      count++;
+      const where = only === "first" ? `only in ${one}` : `only in ${other}`;
+      yield `${escapeControls(path)}  ${only === null ? what.join("; ") : where}`;
+    }
   }
+  await stdout.printLines(lines());
 
-  process.stdout.write(count === 0 ? "The nodes are the same.\n" : `${count} nodes differ.\n`);
+  stdout.print(count === 0 ? "The nodes are the same.\n" : `${count} nodes differ.\n`);
   return count === 0 ? 0 : 1;
 }
 

@@ -11,6 +11,7 @@ import {
 } from "../../../server/config/operator-advice.ts";
 import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { cutHistory } from "../cut.ts";
 import { txnsAfter, type Verdict } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
@@ -81,7 +82,7 @@ export async function cut(
       files.length === 0
         ? ""
         : ` The original files (${files.join(", ")}) are kept in ${aside.data}.`;
-    process.stdout.write(
+    stdout.print(
       `The log is cut. The server will start with the znodes as of ${formatZxid(after)}, ` +
         `under the new zxid ${formatZxid(firstZxid)}. All sessions have ended.${copies}\n`,
     );
@@ -99,7 +100,7 @@ async function showDamage(
 ): Promise<number> {
   const verdict = await verdictWhileRunning(directory, config);
   if (verdict.grows) {
-    process.stdout.write(
+    stdout.print(
       `A server is writing to ${paths.dataDir}: the end of its log is not complete yet. ` +
         "Stop the server to check the whole history.\n",
     );
@@ -109,17 +110,17 @@ async function showDamage(
   if (verdict.failure !== null) {
     const isEnsembleMember = config.epochFiles;
     const text = await damageText(directory, verdict, { paths, isEnsembleMember });
-    process.stdout.write(withRealPaths(text, paths));
+    stdout.print(withRealPaths(text, paths));
     return 1;
   }
 
   for (const { level, message } of verdict.warnings) {
-    if (level === "error") process.stdout.write(`${message}\n`);
+    if (level === "error") stdout.print(`${message}\n`);
   }
   const end = config.epochFiles
     ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
     : "";
-  process.stdout.write(`Nothing is damaged.${end}\n`);
+  stdout.print(`Nothing is damaged.${end}\n`);
   return 0;
 }
 

@@ -5,6 +5,7 @@
 import { formatZxid } from "../../../../spec/vocabulary.ts";
 import { forgetEarlierSettings } from "../../../host/config/membership-files.ts";
 import { commandLine } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { forgetVoters } from "../membership.ts";
 import { Refusal } from "../refusal.ts";
 import { historyOf, keepingOwner, openDirectory, votersOfConfig } from "./places.ts";
@@ -38,7 +39,7 @@ export async function forceNewEnsemble(where: string): Promise<number> {
     const forgotten = earlier.every((id) => configured.includes(id))
       ? "This server was not waiting for any voters besides those in its configuration."
       : `This server no longer waits for a quorum of the servers ${earlier.join(", ")}.`;
-    process.stdout.write(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
+    stdout.print(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
     return 0;
   } finally {
     release();

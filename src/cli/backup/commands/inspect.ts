@@ -12,6 +12,7 @@ import type { LogFile, SnapshotFile } from "../../../server/persistence/file-nam
 import { nodesBelow } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
+import { stderr, stdout } from "../../output.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { aclText, dataText, describeTxn, NodeHistory } from "../txn-text.ts";
@@ -39,16 +40,15 @@ export const inspectCommandLine = commandLine(
   )
   .option("--json", "print one JSON object per line, with data in base64");
 
-/** Prints one result, either as data for programs or as text. */
-type Print = (row: Readonly<Record<string, unknown>>, text: string) => void;
+/** Makes the line for one result, either from its data for programs or from its text. */
+type Format = (row: Readonly<Record<string, unknown>>, text: string) => string;
 
 /** Returns the exit code: 1 if no txn wrote the node given with `--node`, otherwise 0. */
 export async function inspect(
   where: string,
   options: OptionsOf<typeof inspectCommandLine>,
 ): Promise<number> {
-  const print: Print = (row, text) =>
-    process.stdout.write(`${escapeControls(options.json ? JSON.stringify(row) : text)}\n`);
+  const format: Format = (row, text) => escapeControls(options.json ? JSON.stringify(row) : text);
 
   const { dirs, file } = placeOf(where);
   await using open = openDirectory(dirs);
@@ -57,35 +57,39 @@ export async function inspect(
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
 
   if (options.node !== undefined) {
-    const wasWritten = await printNodeHistory(directory, logs, options.node, print);
+    const wasWritten = await printNodeHistory(directory, logs, options.node, format);
     return wasWritten ? 0 : 1;
   }
 
   const isSingleLog = file !== null && snapshot === undefined;
   if (options.txns || isSingleLog) {
-    await printTxns(directory, logs, print);
+    await stdout.printLines(txnLines(directory, logs, format));
   } else if (snapshot !== undefined) {
-    printNodes((await directory.treeIn(snapshot)).database, print);
+    await stdout.printLines(nodeLines((await directory.treeIn(snapshot)).database, format));
   } else if (options.nodes) {
     const at = options.at === undefined ? null : await momentOf(directory, options.at);
     const { database, zxid, remarks } = await directory.treeAt(at);
-    for (const { message } of remarks) process.stderr.write(`${message}\n`);
-    if (!options.json) process.stdout.write(`The tree at ${formatZxid(zxid)}:\n`);
-    printNodes(database, print);
+    for (const { message } of remarks) stderr.print(`${message}\n`);
+    if (!options.json) stdout.print(`The tree at ${formatZxid(zxid)}:\n`);
+    await stdout.printLines(nodeLines(database, format));
   } else {
-    for (const snapshotFile of (await directory.snapshots()).reverse()) {
-      await printSnapshotSummary(directory, snapshotFile, print);
-    }
-    for (const log of logs) await printLogSummary(directory, log, print);
+    await stdout.printLines(summaryLines(directory, format));
   }
   return 0;
 }
 
-async function printSnapshotSummary(
+async function* summaryLines(directory: DataDirectory, format: Format): AsyncGenerator<string> {
+  for (const snapshot of (await directory.snapshots()).reverse()) {
+    yield await snapshotSummary(directory, snapshot, format);
+  }
+  for (const log of await directory.logs()) yield await logSummary(directory, log, format);
+}
+
+async function snapshotSummary(
   directory: DataDirectory,
   file: SnapshotFile,
-  print: Print,
-): Promise<void> {
+  format: Format,
+): Promise<string> {
   const { name, size } = file;
   try {
     const { database, showsUpTo } = await directory.treeIn(file);
@@ -94,21 +98,17 @@ async function printSnapshotSummary(
     const sessions = database.sessions.size;
     const upTo = formatZxid(showsUpTo);
 
-    print(
+    return format(
       { file: name, bytes: size, nodes, sessions, upTo },
       `${name}  ${size} bytes  ${nodes} nodes, ${sessions} sessions, changes up to ${upTo}`,
     );
   } catch (error) {
     if (!(error instanceof Refusal)) throw error;
-    print({ file: name, bytes: size, problem: error.message }, error.message);
+    return format({ file: name, bytes: size, problem: error.message }, error.message);
   }
 }
 
-async function printLogSummary(
-  directory: DataDirectory,
-  log: LogFile,
-  print: Print,
-): Promise<void> {
+async function logSummary(directory: DataDirectory, log: LogFile, format: Format): Promise<string> {
   // The zxids and times of the first and the last txn; null if the log has none.
   let first: string | null = null;
   let last: string | null = null;
@@ -129,20 +129,27 @@ async function printLogSummary(
   const bytes = end?.length ?? 0;
   const contents =
     txns === 0 ? "no transactions" : `${txns} transactions, ${first} to ${last}, ${from} to ${to}`;
-  print({ file, bytes, txns, first, last, from, to }, `${file}  ${bytes} bytes  ${contents}`);
+  return format(
+    { file, bytes, txns, first, last, from, to },
+    `${file}  ${bytes} bytes  ${contents}`,
+  );
 }
 
-async function printTxns(
+async function* txnLines(
   directory: DataDirectory,
   logs: readonly LogFile[],
-  print: Print,
-): Promise<void> {
-  await directory.walk(logs, ({ entry }) => {
-    const txn = decodeTxn(entry);
+  format: Format,
+): AsyncGenerator<string> {
+  for await (const txn of txnsIn(directory, logs)) {
     const what = describeTxn(txn);
-    print({ ...whoAndWhen(txn), what }, `${whoAndWhenText(txn)}  ${what}`);
-    return true;
-  });
+    yield format({ ...whoAndWhen(txn), what }, `${whoAndWhenText(txn)}  ${what}`);
+  }
+}
+
+async function* txnsIn(directory: DataDirectory, logs: readonly LogFile[]): AsyncGenerator<Txn> {
+  for await (const batch of directory.batches(logs)) {
+    for (const { entry } of batch) yield decodeTxn(entry);
+  }
 }
 
 /** Prints every change of one node, and returns whether there was any. */
@@ -150,24 +157,25 @@ async function printNodeHistory(
   directory: DataDirectory,
   logs: readonly LogFile[],
   path: string,
-  print: Print,
+  format: Format,
 ): Promise<boolean> {
   const history = new NodeHistory(path);
   let wasWritten = false;
 
-  await directory.walk(logs, ({ entry }) => {
-    const txn = decodeTxn(entry);
-    for (const { action, details } of history.changes(txn)) {
-      wasWritten = true;
-      print(
-        { ...whoAndWhen(txn), action, details },
-        `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd(),
-      );
+  async function* lines(): AsyncGenerator<string> {
+    for await (const txn of txnsIn(directory, logs)) {
+      for (const { action, details } of history.changes(txn)) {
+        wasWritten = true;
+        yield format(
+          { ...whoAndWhen(txn), action, details },
+          `${whoAndWhenText(txn)}  ${action} ${details}`.trimEnd(),
+        );
+      }
     }
-    return true;
-  });
+  }
+  await stdout.printLines(lines());
 
-  if (!wasWritten) process.stderr.write(`No transaction in these logs wrote ${path}.\n`);
+  if (!wasWritten) stderr.print(`No transaction in these logs wrote ${path}.\n`);
   return wasWritten;
 }
 
@@ -185,7 +193,7 @@ function whoAndWhenText({ zxid, time, sessionId, cxid }: Txn): string {
   return `${formatTime(time)}  ${formatZxid(zxid)}  session ${session} cxid ${cxid}`;
 }
 
-function printNodes({ tree }: Database, print: Print): void {
+function* nodeLines({ tree }: Database, format: Format): Generator<string> {
   for (const node of nodesBelow(tree, tree.root)) {
     const path = tree.path(node);
     const data = tree.data(node);
@@ -199,7 +207,7 @@ function printNodes({ tree }: Database, print: Print): void {
 
     const ownerText = owner === null ? "" : ` of session ${owner}`;
     const kindText = kind === "persistent" ? "" : `  ${kind}${ownerText}`;
-    print(
+    yield format(
       { path, data: data?.toString("base64") ?? null, version, mzxid, mtime, acl, kind, owner },
       `${path}  ${dataText(data)}  version ${version}, ${mzxid}, ${mtime}  ${acl}${kindText}`,
     );

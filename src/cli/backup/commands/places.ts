@@ -6,6 +6,7 @@
 import { chmodSync, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { formatZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { DiskEffect } from "../../../common/io/disk-io.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
 import { makeDirectory } from "../../../host/disk/directories.ts";
 import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
@@ -20,6 +21,7 @@ import {
   DEFAULT_STORAGE_CONFIG,
   type StorageConfig,
 } from "../../../server/persistence/storage-facts.ts";
+import { megabytes, showProgress } from "../../progress-line.ts";
 import { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 
@@ -173,12 +175,21 @@ export interface OpenDirectory extends AsyncDisposable {
  * it, because their originals may be protected by any directory above them.
  */
 export function openDirectory(dirs: DiskDirs): OpenDirectory {
-  const client: DiskClient = new DiskClient(() => ({ push: (effect) => disk.perform(effect) }), {
-    logger: () => {},
-    environment,
-  });
+  const push = (effect: DiskEffect): void => {
+    showDiskProgress(effect);
+    disk.perform(effect);
+  };
+  const client: DiskClient = new DiskClient(() => ({ push }), { logger: () => {}, environment });
   const disk = new NodeDisk(dirs, (input) => client.input(input), OWNER_ONLY);
   return { directory: new DataDirectory(client), [Symbol.asyncDispose]: () => disk.close() };
+}
+
+/** Long work on a directory goes through its files from start to end, so that is its progress. */
+function showDiskProgress(effect: DiskEffect): void {
+  if (effect.type !== "disk.read" && effect.type !== "disk.write") return;
+
+  const verb = effect.type === "disk.read" ? "Reading" : "Writing";
+  showProgress(() => `${verb} ${effect.file}: ${megabytes(effect.offset)}`);
 }
 
 /** Parses a zxid as servers print it, or a time, which stands for the last txn up to that time. */

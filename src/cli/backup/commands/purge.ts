@@ -13,6 +13,7 @@ import { withRealPaths } from "../../../server/config/operator-advice.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 import { openDirectory, pathsOf } from "./places.ts";
@@ -44,7 +45,7 @@ export async function purge(
   await using open = openDirectory(dirs);
   const printFiles: Logger = ({ data }) => {
     for (const file of String(data?.["files"]).split(",")) {
-      process.stdout.write(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
+      stdout.print(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
     }
   };
   await runJob(removeOldFiles(open.directory.disk, count, printFiles));

@@ -8,6 +8,7 @@ import type { DiskDirs } from "../../../host/disk/disk.ts";
 import { hasQuorumWithout } from "../../../server/config/config.ts";
 import { asidePrefix } from "../../../server/persistence/set-aside.ts";
 import { commandLine } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { revokeVote, startAfresh } from "../membership.ts";
 import { Refusal } from "../refusal.ts";
 import { keepingOwner, openDirectory, placeOf, votersOfConfig } from "./places.ts";
@@ -37,7 +38,7 @@ export async function rejoin(where: string): Promise<number> {
     );
     await forgetPairing(dirs);
 
-    process.stdout.write(
+    stdout.print(
       areOthersQuorum
         ? "Start this server. It keeps its files until the other servers have a leader, " +
             "and then takes that leader's data.\n"

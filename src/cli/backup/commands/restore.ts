@@ -13,9 +13,11 @@ import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { removeMarks } from "../../../host/disk/directory-marks.ts";
 import { environment } from "../../../host/environment.ts";
 import { firstZxidAfter } from "../../../server/persistence/new-history.ts";
+import type { DataTree } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf, UsageError } from "../../command-line.ts";
-import { applyChanges, compareWithLive } from "../live-restore.ts";
+import { stderr, stdout } from "../../output.ts";
+import { applyChanges, type Changes, compareWithLive } from "../live-restore.ts";
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
 import { historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
@@ -67,7 +69,7 @@ export const restoreCommandLine = commandLine(
   )
   .option(
     "--client-configuration <file>",
-    "a file with settings for TLS and SASL, in the format of zkCli.sh",
+    "a file with settings for TLS, SASL and jute.maxbuffer, in the format of zkCli.sh",
   );
 
 type Options = OptionsOf<typeof restoreCommandLine>;
@@ -84,7 +86,7 @@ export async function restore(backup: string, options: Options): Promise<number>
   const at = options.at === undefined ? null : await momentOf(source.directory, options.at);
   const { database, zxid, snapshot, remarks } = await source.directory.treeAt(at);
 
-  for (const { message } of remarks) process.stderr.write(`${message}\n`);
+  for (const { message } of remarks) stderr.print(`${message}\n`);
   const nodeCount = database.tree.descendantCount(database.tree.root);
   printLine(
     `The tree at ${formatZxid(zxid)} has ${nodeCount} nodes. It was rebuilt from ${snapshot} ` +
@@ -186,52 +188,61 @@ async function restoreIntoEnsemble(
   subtree: string,
   options: Options,
 ): Promise<void> {
-  const file = options.clientConfiguration;
-  await using zk = connect(hosts, {
-    ...(file !== undefined && readClientConfiguration(file)),
-    renewSession: false,
-  });
+  const { clientOptions, maxRequestBytes } = readClientConfiguration(
+    options.clientConfiguration ?? null,
+  );
+  await using zk = connect(hosts, { ...clientOptions, renewSession: false });
   if (options.auth !== undefined) {
     const [scheme = "", ...credentials] = options.auth.split(":");
     await zk.addAuth(scheme, credentials.join(":"));
   }
 
   const changes = await compareWithLive(tree, subtree, zk);
-  const { created, dataSet, aclSet, deleted, counters, ephemerals } = changes;
+  const { created, dataSet, aclSet, deletedCount, counters, ephemerals } = changes;
   printLine(
-    `Nodes to create: ${created.length}; to delete: ${deleted.length}; ` +
+    `Nodes to create: ${created.length}; to delete: ${deletedCount}; ` +
       `with other data: ${dataSet.length}; with other ACLs: ${aclSet.length}; ` +
-      `with a sequence counter to raise: ${counters.length}. ` +
+      `with a sequence counter to raise: ${counters.size}. ` +
       `Ephemeral nodes are left out: ${ephemerals}.`,
   );
 
-  if (options.dryRun) {
-    for (const node of created) printLine(`create ${tree.path(node)}`);
-    for (const node of dataSet) printLine(`change the data of ${tree.path(node)}`);
-    for (const node of aclSet) printLine(`change the ACL of ${tree.path(node)}`);
-    for (const path of deleted) printLine(`delete ${path}`);
-    return;
-  }
+  if (options.dryRun) return stdout.printLines(changeLines(changes, tree));
 
   // Creating nodes destroys nothing. Anything else needs the operator's consent.
-  const overwritten = [
-    ...dataSet.map((node) => tree.path(node)),
-    ...aclSet.map((node) => tree.path(node)),
-    ...deleted,
-  ];
-  if (overwritten.length > 0 && !options.replace) {
-    const listed = overwritten.slice(0, MAX_LISTED_PATHS).join(", ");
-    const ellipsis = overwritten.length > MAX_LISTED_PATHS ? ", …" : "";
+  const overwrittenCount = dataSet.length + aclSet.length + deletedCount;
+  if (overwrittenCount > 0 && !options.replace) {
+    const listed = (await firstOverwrittenPaths(changes, tree)).join(", ");
+    const ellipsis = overwrittenCount > MAX_LISTED_PATHS ? ", …" : "";
     throw new Refusal(
       `Nothing was changed: some existing nodes are different (${listed}${ellipsis}). ` +
         "To restore them too, add --replace.",
     );
   }
 
-  await applyChanges(changes, tree, zk);
+  await applyChanges(changes, tree, zk, maxRequestBytes);
   printLine("Done.");
 }
 
+async function* changeLines(changes: Changes, tree: DataTree): AsyncGenerator<string> {
+  const line = (action: string, path: string) => `${action} ${escapeLines(path)}`;
+
+  for (const node of changes.created) yield line("create", tree.path(node));
+  for (const node of changes.dataSet) yield line("change the data of", tree.path(node));
+  for (const node of changes.aclSet) yield line("change the ACL of", tree.path(node));
+  for await (const path of changes.deletedPaths()) yield line("delete", path);
+}
+
+async function firstOverwrittenPaths(changes: Changes, tree: DataTree): Promise<string[]> {
+  const changed = changes.dataSet.concat(changes.aclSet).slice(0, MAX_LISTED_PATHS);
+  const paths = changed.map((node) => tree.path(node));
+
+  for await (const path of changes.deletedPaths()) {
+    if (paths.length === MAX_LISTED_PATHS) break;
+    paths.push(path);
+  }
+  return paths;
+}
+
 function printLine(sentence: string): void {
-  process.stdout.write(`${escapeLines(sentence)}\n`);
+  stdout.print(`${escapeLines(sentence)}\n`);
 }

@@ -17,6 +17,7 @@ import { environment } from "../../../host/environment.ts";
 import { commandFor, withRealPaths } from "../../../server/config/operator-advice.ts";
 import { asidePrefix } from "../../../server/persistence/set-aside.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
+import { stdout } from "../../output.ts";
 import { Refusal } from "../refusal.ts";
 import { type Copy, examine, planSalvage, replaceHistory, type SalvagePlan } from "../salvage.ts";
 import {
@@ -232,5 +233,5 @@ async function applyPlan(plan: SalvagePlan, copies: readonly PlacedCopy[]): Prom
 }
 
 function printLine(line: string): void {
-  process.stdout.write(`${line}\n`);
+  stdout.print(`${line}\n`);
 }
