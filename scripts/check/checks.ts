@@ -4,6 +4,7 @@
  */
 import { formatShare, type Share, shareOf } from "../../harness/share.ts";
 import { USES } from "../../test/laptop/uses.ts";
+import { SHAPES } from "../../test/large-trees/shapes.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -340,6 +341,13 @@ const SYSTEMS: readonly Check[] = [
     shows: "the commands of bin work, and explain their errors",
     seconds: 370,
     tests: { folder: "test/commands" },
+  },
+  {
+    name: "large-trees",
+    shows: "the tools work on wide, deep and heavy trees, with a small heap and a slow reader",
+    seconds: 60,
+    program: "test/large-trees",
+    args: ({ share, isNightly }) => (isNightly ? ["--large"] : shareOf(Object.keys(SHAPES), share)),
   },
   {
     name: "pages",
