@@ -204,11 +204,12 @@ const deleteall: Command = {
     const [path] = args.words as [string];
 
     const batch = args.value("b") ?? String(DEFAULT_BATCH);
-    if (!/^\d+$/.test(batch) || Number(batch) === 0) {
+    if (!/^\d+$/.test(batch)) {
       throw new CliError("-b argument must be an int value");
     }
 
-    await deleteSubtree(scope, path, Number(batch));
+    // As in zkCli, 0 means that the nodes are deleted one by one.
+    await deleteSubtree(scope, path, Math.max(1, Number(batch)));
   },
 };
 

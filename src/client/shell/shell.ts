@@ -276,6 +276,9 @@ export class Shell {
       print,
       printErrorLine: (line) => printError(`${line}\n`),
       async printAll(pieces) {
+        // A page makes an element of each text, so pieces that are all there are joined.
+        if (Symbol.iterator in pieces) return print([...pieces].join(""));
+
         for await (const piece of pieces) print(piece);
       },
       untilPrinted: async () => {},
