@@ -17,6 +17,12 @@ const COST_MS = {
   writtenMegabyte: 25,
 };
 
+/**
+ * Node compiles code and collects garbage on other threads. With less than a core, these take their
+ * time from the main thread, which gets only about this part while the server is new.
+ */
+const MAIN_THREAD_PART = 1 / 3;
+
 /** The owner of an ephemeral node may be sent away after this part of its timeout. */
 const TOLERATED_PART_OF_TIMEOUT = 1 / 6;
 
@@ -33,9 +39,10 @@ function workMsOf(crowd: Crowd): number {
   const { clients, readers = 0, cpuShare = 1, syncMs = 0 } = crowd;
   const ofClients = clients * (momentMs(crowd) + operationMs(crowd));
   const cpuMs = ofClients + readers * COST_MS.read + backgroundMs(crowd);
+  const usableCores = cpuShare < 1 ? cpuShare * MAIN_THREAD_PART : 1;
 
   // A write waits for the sync that is under way, and then for its own.
-  return cpuMs / cpuShare + 2 * syncMs;
+  return cpuMs / usableCores + 2 * syncMs;
 }
 
 /** What it costs to connect or to wake one client. */
