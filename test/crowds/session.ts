@@ -168,11 +168,14 @@ export class Session {
   /** Tries one server after another, until one of them grants or refuses the session. */
   async #connect(): Promise<void> {
     const { ports, tls, timeoutMs, losses } = this.#options;
+    const limitMs = timeoutMs / ports.length;
+    let maxDelayMs = MAX_RETRY_DELAY_MS;
 
     while (!this.#hasEnded) {
+      const startedMs = performance.now();
       const client = new TcpClient(ports[this.#attempts++ % ports.length]!, { tls });
       const fields = { ...this.#credentials, timeOut: timeoutMs, lastZxidSeen: this.lastZxid };
-      const isGranted = await client.openSession(fields, timeoutMs / ports.length);
+      const isGranted = await client.openSession(fields, limitMs);
       if (isGranted && !client.closed && !this.#hasEnded) return this.#use(client);
 
       client.drop();
@@ -181,7 +184,11 @@ export class Session {
         losses.lostSessions++;
         this.#hasEnded = true;
       } else {
-        await sleep(Math.random() * MAX_RETRY_DELAY_MS);
+        // A late timer shows that this one process is too busy with the TLS handshakes of all its
+        // clients to finish any in time. Unless they spread out, that would go on for ever.
+        const wasTimerLate = performance.now() - startedMs > 1.1 * limitMs;
+        if (wasTimerLate) maxDelayMs = Math.min(4 * maxDelayMs, 2 * timeoutMs);
+        await sleep(Math.random() * maxDelayMs);
       }
     }
   }
