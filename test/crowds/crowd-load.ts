@@ -144,7 +144,9 @@ class CrowdLoad {
     if (killsServer(moment)) for (const session of affected) session.expectDisconnection();
 
     // Each client waits for its part of the moment, and then acts without waiting for the others.
-    const moved = killsServer(moment) ? joined.map((client) => client.untilDisconnected()) : [];
+    // One whose first handshake took too long is at another server, and is never disconnected.
+    const { clientPort } = this.#target;
+    const moved = killsServer(moment) ? joined.map((it) => it.untilAwayFrom(clientPort)) : [];
     const prepared = this.#target.prepared();
     const acting = range(this.#crowd.clients).map(async (index) => {
       await (moved[index] ?? prepared);

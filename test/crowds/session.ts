@@ -147,9 +147,9 @@ export class Session {
     this.#connected = this.#connect();
   }
 
-  /** Resolves when the session has left the connection that it has now. */
-  async untilDisconnected(): Promise<void> {
-    await this.#client?.untilOrGiveUp(() => false);
+  /** Resolves when the session has left this port, or at once if it is not connected there. */
+  async untilAwayFrom(port: number): Promise<void> {
+    if (this.#client?.socket.remotePort === port) await this.#client.untilOrGiveUp(() => false);
   }
 
   /** Ends the session with a request. */
@@ -185,7 +185,7 @@ export class Session {
         this.#hasEnded = true;
       } else {
         // A late timer shows that this one process is too busy with the TLS handshakes of all its
-        // clients to finish any in time. Unless they spread out, that would go on for ever.
+        // clients to finish any in time. Unless they spread out, that goes on and on.
         const wasTimerLate = performance.now() - startedMs > 1.1 * limitMs;
         if (wasTimerLate) maxDelayMs = Math.min(4 * maxDelayMs, 2 * timeoutMs);
         await sleep(Math.random() * maxDelayMs);
