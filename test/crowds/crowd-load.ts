@@ -193,7 +193,9 @@ class CrowdLoad {
       create(VALUE, { data: this.#value() }),
       ...createsOfMany(LIST, children),
     ];
-    for (const request of requests) await this.#owner.send(batchOf([request]));
+
+    // One after another, hundreds of requests would take minutes on a slow disk.
+    await inGroups(requests, (request) => this.#owner.send(batchOf([request])));
 
     if (watches) {
       const flags = moment === "session-end" ? EPHEMERAL : 0;

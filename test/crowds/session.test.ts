@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { freePorts } from "../../harness/processes/ports.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
+import { freePorts } from "../../harness/processes/ports.ts";
 import { sync } from "../../harness/wire/raw-requests.ts";
 import { noLosses } from "./case.ts";
 import { batchOf, Session } from "./session.ts";
