@@ -193,7 +193,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     assert.match(zooCfg, /^portUnification=false$/m);
 
     const notes = await release.change("--set=settings.portUnification=null");
-    assert.match(notes, /require TLS of each other.*in force: maxSessionTimeout, sslQuorum\./s);
+    assert.match(notes, /require TLS of each other.*maxSessionTimeout=\d+, sslQuorum=true\./s);
   },
 
   async standalone(release) {
