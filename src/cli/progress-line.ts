@@ -44,7 +44,7 @@ export function endProgress(): void {
   process.stderr.write(ERASE_LINE);
 }
 
-/** An amount for the line, such as "12 MB". */
+/** An amount for the line, such as "12.3 MB". */
 export function megabytes(bytes: number): string {
-  return `${Math.round(bytes / 1e6)} MB`;
+  return `${(bytes / 1e6).toFixed(1)} MB`;
 }

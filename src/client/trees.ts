@@ -5,7 +5,7 @@
  */
 import type { Acl } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../common/protocol/error-codes.ts";
-import { forEachInBatches, multisOf } from "./batches.ts";
+import { forEachInBatches, type MultiLimits, multisOf, type Sequence } from "./batches.ts";
 import { fallbackOn, NoAuth, NodeExists, NoNode, NotEmpty } from "./errors.ts";
 import type { CreateOptions, CreateWithParents, Data, TransactionOp } from "./operations.ts";
 import { parentOf } from "./paths.ts";
@@ -136,8 +136,37 @@ export async function deleteAll(zk: BasicOperations, root: string): Promise<void
   }
 }
 
+/**
+ * Deletes nodes in the given order, and yields how many are gone after each multi. A node that has
+ * got a new child remains. If a server refuses a node, the whole multi of that node remains, and
+ * the error is thrown.
+ */
+export async function* deleteInMultis(
+  zk: BasicOperations,
+  paths: Sequence<string>,
+  limits: MultiLimits,
+): AsyncGenerator<number> {
+  async function* deletions(): AsyncGenerator<TransactionOp> {
+    for await (const path of paths) yield { type: "delete", path };
+  }
+
+  let count = 0;
+  for await (const ops of multisOf(deletions(), limits)) {
+    const results = await zk.multi(ops).catch(fallbackOn([NoNode, NotEmpty], null));
+    if (results !== null) {
+      count += ops.length;
+    } else {
+      // The tree has changed since it was listed. That must not keep the other nodes alive.
+      await forEachInBatches(ops, async ({ path }) => {
+        if (await deleteIfEmpty(zk, path)) count++;
+      });
+    }
+    yield count;
+  }
+}
+
 /** @returns true if the node is gone, whoever has deleted it; false if it has children */
-export function deleteIfEmpty(zk: BasicOperations, path: string): Promise<boolean> {
+function deleteIfEmpty(zk: BasicOperations, path: string): Promise<boolean> {
   return zk
     .delete(path)
     .then(() => true, fallbackOn([NoNode], true))

@@ -89,3 +89,30 @@ test("if ACLs deny a restore, the message names the node", async () => {
     compareWithLive(tree, "/a", zk).then((changes) => applyChanges(changes, tree, zk)),
   ).rejects.toThrow("This client has no permission for");
 });
+
+test("a node that is created after the comparison is not deleted", async () => {
+  await using ensemble = await TestEnsemble.start({ tree: { "/a": "1" } });
+  await using zk = connect(ensemble.connectString);
+  const disk = ensemble.snapshot().disks[0]!;
+  const { tree } = (await directoryOfRunningServer(disk).treeAt(null)).database;
+  await ensemble.fill({ "/a/b": "", "/a/c": "" });
+
+  const changes = await compareWithLive(tree, "/a", zk);
+  await ensemble.fill({ "/a/c/late": "", "/a/late": "" });
+  await applyChanges(changes, tree, zk);
+
+  expect(Object.keys(await ensemble.tree())).toEqual(["/a", "/a/c", "/a/c/late", "/a/late"]);
+});
+
+test("a deleted quota is restored if it is named", async () => {
+  const quota = "/zookeeper/quota/a";
+  const nodes = { "/a": "", [`${quota}/zookeeper_limits`]: "count=5,bytes=-1" };
+  await using ensemble = await TestEnsemble.start({ tree: nodes });
+  await using zk = connect(ensemble.connectString);
+  const disk = ensemble.snapshot().disks[0]!;
+  const { tree } = (await directoryOfRunningServer(disk).treeAt(null)).database;
+  await zk.deleteAll(quota);
+
+  await applyChanges(await compareWithLive(tree, quota, zk), tree, zk);
+  expect(await zk.getChildren(quota)).toEqual(["zookeeper_limits"]);
+});

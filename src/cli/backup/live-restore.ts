@@ -10,6 +10,7 @@ import { forEachInBatches, mapInBatches, multisOf } from "../../client/batches.t
 import { NoAuth, NoNode } from "../../client/errors.ts";
 import type { CreateOptions, TransactionOp } from "../../client/operations.ts";
 import { childPath } from "../../client/paths.ts";
+import { deleteInMultis } from "../../client/trees.ts";
 import { walkPaths } from "../../client/walk.ts";
 import type { ZooKeeper } from "../../client/zookeeper.ts";
 import { parentOf } from "../../common/protocol/path.ts";
@@ -113,11 +114,16 @@ export async function compareWithLive(
   }
 
   let deletedCount = 0;
-  for await (const _ of surplusPaths(zk, tree, top)) deletedCount++;
+  let maxCzxid = 0;
+  for await (const { czxid } of surplusNodes(zk, tree, top)) {
+    deletedCount++;
+    maxCzxid = Math.max(maxCzxid, czxid);
+  }
 
-  // If there is nothing to delete now, the operator is not asked, so nothing may be deleted later.
+  // The operator is not told of nodes that are created from now on, so those must stay.
   async function* deletedPaths(): AsyncGenerator<string> {
-    if (deletedCount > 0) yield* surplusPaths(zk, tree, top);
+    if (deletedCount === 0) return;
+    for await (const { path } of surplusNodes(zk, tree, top, maxCzxid)) yield path;
   }
 
   return { created, dataSet, aclSet, deletedCount, deletedPaths, counters, ephemerals };
@@ -129,7 +135,12 @@ async function* withLiveNodes(zk: ZooKeeper, tree: DataTree, top: Znode) {
   let missing: string | null = null;
   const isKnownMissing = (node: Znode) => missing !== null && isWithin(tree.path(node), missing);
 
-  const pairs = mapInBatches(restorableNodes(tree, top), async (node) => ({
+  // The servers' own nodes are left alone, unless a missing one is asked for, such as a quota.
+  const isTopMissing = (await readLiveNode(zk, tree, top)) === null;
+  const includesAll = isTopMissing && isWithin(tree.path(top), "/zookeeper");
+  const nodes = includesAll ? nodesBelow(tree, top) : nodesOfClients(tree, top);
+
+  const pairs = mapInBatches(nodes, async (node) => ({
     node,
     live: isKnownMissing(node) ? null : await readLiveNode(zk, tree, node),
   }));
@@ -143,7 +154,7 @@ async function* withLiveNodes(zk: ZooKeeper, tree: DataTree, top: Znode) {
   }
 }
 
-function* restorableNodes(tree: DataTree, top: Znode): Generator<Znode> {
+function* nodesOfClients(tree: DataTree, top: Znode): Generator<Znode> {
   for (const node of nodesBelow(tree, top)) {
     if (node === top || !isWithin(tree.path(node), "/zookeeper")) yield node;
   }
@@ -168,9 +179,14 @@ async function readLiveNode(zk: ZooKeeper, tree: DataTree, node: Znode): Promise
 
 /**
  * The live nodes below `top` that the earlier tree does not have, children before their parents.
- * Ephemeral nodes are left out, and so are their ancestors, which cannot be deleted.
+ * Ephemeral nodes and those created after `maxCzxid` are kept, and so are their ancestors.
  */
-async function* surplusPaths(zk: ZooKeeper, tree: DataTree, top: string): AsyncGenerator<string> {
+async function* surplusNodes(
+  zk: ZooKeeper,
+  tree: DataTree,
+  top: string,
+  maxCzxid = Number.POSITIVE_INFINITY,
+): AsyncGenerator<{ readonly path: string; readonly czxid: number }> {
   const skips = (path: string): boolean => {
     const earlier = tree.get(path);
     const wasEphemeral = earlier !== undefined && tree.ephemeralKind(earlier) === "ephemeral";
@@ -184,16 +200,16 @@ async function* surplusPaths(zk: ZooKeeper, tree: DataTree, top: string): AsyncG
     stat: tree.get(path) === undefined ? await zk.exists(path) : null,
   }));
 
-  // A node comes right after its descendants. So the last ephemeral node shows if it has any.
-  let lastEphemeral = "";
+  // A node comes right after its descendants. So the last kept node shows if any of them is kept.
+  let lastKept = "";
   let count = 0;
   for await (const { path, stat } of nodes) {
     count++;
     showProgress(() => `Visited ${count} nodes of the ensemble`);
     if (stat === null) continue;
 
-    if (stat.ephemeralOwner !== 0n) lastEphemeral = path;
-    if (!isWithin(lastEphemeral, path)) yield path;
+    if (stat.ephemeralOwner !== 0n || stat.czxid > maxCzxid) lastKept = path;
+    if (!isWithin(lastKept, path)) yield { path, czxid: stat.czxid };
   }
 }
 
@@ -211,7 +227,16 @@ export async function applyChanges(
   let count = 0;
   const describeProgress = () => `Made ${count} changes`;
 
-  for await (const ops of multisOf(opsOf(changes, tree), { maxRequestBytes, chroot: zk.chroot })) {
+  const limits = { maxRequestBytes, chroot: zk.chroot };
+  try {
+    for await (count of deleteInMultis(zk, changes.deletedPaths(), limits)) {
+      showProgress(describeProgress);
+    }
+  } catch (error) {
+    refuseOnNoAuth(error);
+  }
+
+  for await (const ops of multisOf(opsOf(changes, tree), limits)) {
     await zk.multi(ops).catch(refuseOnNoAuth);
     count += ops.length;
     showProgress(describeProgress);
@@ -225,10 +250,8 @@ export async function applyChanges(
   });
 }
 
-/** All changes that can be a part of a multi. */
-async function* opsOf(changes: Changes, tree: DataTree): AsyncGenerator<TransactionOp> {
-  for await (const path of changes.deletedPaths()) yield { type: "delete", path };
-
+/** The ops that restore nodes, their data and their counters. */
+function* opsOf(changes: Changes, tree: DataTree): Generator<TransactionOp> {
   for (const node of changes.created) {
     const options = createOptionsOf(tree, node);
     yield { type: "create", path: tree.path(node), data: tree.data(node), options };

@@ -213,3 +213,18 @@ test("`setAcl -R` reaches the nodes that only the new ACL makes readable", async
   expect(await cli(ensemble, "setAcl", "-R", "/a", "world:anyone:r")).toBe("");
   expect(await cli(ensemble, "getAcl", "/a/b/c/d")).toContain(": r\n");
 });
+
+test("`deleteall` of the root deletes nothing", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/a": "" } });
+  expect(await cli(ensemble, "deleteall", "/", "-b", "0")).toContain("The root cannot be deleted");
+  expect(await ensemble.tree()).toEqual({ "/a": "" });
+});
+
+test("a `deleteall` that fails while it lists says what it has deleted", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { ...wide(12), "/a/z/hidden": "" } });
+  await cli(ensemble, "setAcl", "/a/z", "world:anyone:a");
+
+  expect(await cli(ensemble, "deleteall", "/a", "-b", "5")).toContain(
+    "Insufficient permission : /a/z\nAt least 10 nodes have been deleted.",
+  );
+});

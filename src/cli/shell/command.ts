@@ -181,6 +181,8 @@ async function* readLines(
 
     // A command can run for many minutes. Without its session, it ends at its next request.
     if (!isPrompting) {
+      endProgress();
+      output.write("Interrupted. The shell closes its session.\n");
       shell.ended = true;
       void shell.close();
     }

@@ -1,18 +1,14 @@
 /** What the shell's recursive commands do with a subtree (ZKUtil in Apache ZooKeeper). */
-import { forEachInBatches, multisOf } from "../batches.ts";
-import { fallbackOn } from "../errors.ts";
+import { forEachInBatches } from "../batches.ts";
 import {
   type Acl,
   ConnectionLoss,
-  NoNode,
-  NotEmpty,
-  type TransactionOp,
   type Watcher,
   type ZooKeeper,
   ZooKeeperError,
 } from "../index.ts";
 import { childPath } from "../paths.ts";
-import { deleteIfEmpty } from "../trees.ts";
+import { deleteInMultis } from "../trees.ts";
 import { walkPaths, walkTree } from "../walk.ts";
 import type { CommandScope } from "./command.ts";
 import { CliError } from "./line-syntax.ts";
@@ -77,57 +73,43 @@ const DELETION_FAILED = "Failed to delete some node(s) in the subtree!";
 
 /**
  * `deleteall`: deletes a node and everything below it, leaves first, in multis of at most `maxOps`.
- * If a server refuses to delete a node, the whole multi of that node remains, and the command ends.
  */
 export async function deleteSubtree(
   { zk, maxRequestBytes, showProgress }: CommandScope,
   root: string,
   maxOps: number,
 ): Promise<void> {
+  // This would fail only at the end, and is what an empty variable makes of `deleteall /$NAME`.
+  if (root === "/" && zk.chroot === "") throw deletionError("The root cannot be deleted.", 0);
+
   // For the walk, a missing root would be no error.
-  await zk.getData(root);
+  const { stat } = await zk.getData(root);
 
-  const limits = { maxOps, maxRequestBytes, chroot: zk.chroot };
+  const paths = walkPaths(zk, root, { childrenFirst: true });
   let count = 0;
-  for await (const deletions of multisOf(deletionsBelow(zk, root), limits)) {
-    await deleteTogether(zk, deletions, root).catch(explainFailure);
-    count += deletions.length;
-    showProgress(() => `Deleted ${count} nodes`);
-  }
-}
-
-async function* deletionsBelow(zk: ZooKeeper, root: string): AsyncGenerator<TransactionOp> {
-  for await (const path of walkPaths(zk, root, { childrenFirst: true })) {
-    yield { type: "delete", path };
-  }
-}
-
-async function deleteTogether(
-  zk: ZooKeeper,
-  deletions: readonly TransactionOp[],
-  root: string,
-): Promise<void> {
-  const results = await zk.multi(deletions).catch(fallbackOn([NoNode, NotEmpty], null));
-  if (results !== null) return;
-
-  // The subtree has changed since it was listed. That must not keep the other nodes alive.
-  await forEachInBatches(deletions, async ({ path }) => {
-    const isGone = await deleteIfEmpty(zk, path);
-    if (!isGone && path === root) {
-      throw new Error(
-        "Other clients have created nodes meanwhile. Only those and their ancestors remain.",
-      );
+  try {
+    for await (count of deleteInMultis(zk, paths, { maxOps, maxRequestBytes, chroot: zk.chroot })) {
+      showProgress(() => `Deleted ${count} nodes`);
     }
-  });
+  } catch (error) {
+    throw deletionError(error, count);
+  }
+
+  if ((await zk.exists(root))?.czxid === stat.czxid) {
+    const reason = "Other clients have created nodes meanwhile. Those and their ancestors remain.";
+    throw deletionError(reason, count);
+  }
 }
 
-function explainFailure(error: unknown): never {
+function deletionError(error: unknown, deletedCount: number): CliError {
   const lines = [DELETION_FAILED, errorText(error)];
+  if (deletedCount > 0) lines.push(`At least ${deletedCount} nodes have been deleted.`);
+
   if (error instanceof ConnectionLoss) {
     lines.push(
       "Repeat the command to delete the rest. If the servers have a lower jute.maxbuffer than " +
         "the default, start the shell with the same -Djute.maxbuffer.",
     );
   }
-  throw new CliError(lines.join("\n"));
+  return new CliError(lines.join("\n"));
 }
