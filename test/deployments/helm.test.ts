@@ -106,10 +106,6 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     );
   });
 
-  test("null removes a setting", async () => {
-    expect(await render({ settings: { sslQuorum: null } })).toBe(await render({}));
-  });
-
   test("the same values give the same manifest", async () => {
     expect(await render({})).toBe(await render({}));
   });

@@ -38,8 +38,8 @@ export class Release {
   }
 
   /** Upgrades with `--reuse-values`, as the chart's page does. Returns what Helm prints. */
-  async change(option: string): Promise<string> {
-    return (await execa`helm upgrade ${this.name} ${CHART} --reuse-values ${option}`).stdout;
+  async change(option: string, reuse = "--reuse-values"): Promise<string> {
+    return (await execa`helm upgrade ${this.name} ${CHART} ${reuse} ${option}`).stdout;
   }
 
   async rollBack(): Promise<void> {

@@ -192,7 +192,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     assert.match(zooCfg, /^sslQuorum=true$/m);
     assert.match(zooCfg, /^portUnification=false$/m);
 
-    const notes = await release.change("--set=settings.portUnification=null");
+    const removal = "--set=settings.portUnification=null";
+    const notes = await release.change(removal, "--reset-then-reuse-values");
     assert.match(notes, /require TLS of each other.*maxSessionTimeout=\d+, sslQuorum=true\./s);
   },
 

@@ -79,7 +79,7 @@ diagnosticMode:
   pods: []
 
 # More lines of zoo.cfg, such as `maxClientCnxns: 200`. They replace the chart's own. A value
-# cannot contain blanks, except after the commas of a list. The value null removes a line.
+# cannot contain blanks, except after the commas of a list.
 #
 # Once the ensemble has started for the first time, add `db.autocreate: false`. Otherwise the loss of
 # volumes can lose writes: see "Lost volumes" in deploy/README.md.

@@ -43,7 +43,7 @@ server.{{ add1 $pod }}={{ $host }}:2888:3888{{ if ge $pod (int $.Values.servers)
 {{- if or (not .Values.tls.secret) .Values.tls.keepPlainPort }}yes{{ end }}
 {{- end }}
 
-{{/* The lines of zoo.cfg, except those that list the servers. A null setting is left out. */}}
+{{/* The lines of zoo.cfg, except those that list the servers. */}}
 {{- define "zoetrope.settings" -}}
 quorumListenOnAllIPs=true
 autopurge.purgeInterval=1
@@ -80,8 +80,6 @@ enforce.auth.schemes=sasl
 {{- end }}
 
 {{- range $key, $value := .Values.settings }}
-{{- if not (kindIs "invalid" $value) }}
 {{ $key }}={{ include "zoetrope.value" $value }}
-{{- end }}
 {{- end }}
 {{- end }}
