@@ -271,6 +271,10 @@ const SYSTEMS: readonly Check[] = [
       "leadership-transfer",
       "small-heap",
       "edited-configurations",
+      "incident-questions",
+      "moving-ports",
+      "long-txns",
+      "large-records",
     ],
   },
   {
@@ -341,6 +345,7 @@ const SYSTEMS: readonly Check[] = [
     shows: "the commands of bin work, and explain their errors",
     seconds: 370,
     tests: { folder: "test/commands" },
+    inTurns: ["check", "build", "arguments", "start"],
   },
   {
     name: "large-trees",
@@ -354,6 +359,7 @@ const SYSTEMS: readonly Check[] = [
     shows: "the viewer, the lab, the live page, the reports and the site work in Chromium",
     seconds: 190,
     tests: { folder: "test/pages" },
+    inTurns: ["lab", "site"],
   },
   {
     name: "package",
