@@ -18,7 +18,7 @@ export interface Loop<T> extends AsyncIterableIterator<T>, AsyncDisposable {
  * @internal
  */
 export class AsyncQueue<T> implements Loop<T> {
-  /** The values from `#next` on wait for the consumer. `shift` would copy a long array each time. */
+  /** The values from `#next` on wait for the consumer. `shift` is slow on a long array. */
   readonly #items: T[] = [];
   #next = 0;
 

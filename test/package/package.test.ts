@@ -171,7 +171,7 @@ State.EXPIRED.code, constants.ZOO_EPHEMERAL);`;
 test("programs for the older clients can import single files of them", async () => {
   const source = `const all = require("node-zookeeper-client");
     const names = Object.keys(all).filter((name) => name !== "createClient");
-    const found = names.filter((name) => require("node-zookeeper-client/lib/" + name) === all[name]);
+    const found = names.filter((it) => require("node-zookeeper-client/lib/" + it) === all[it]);
     console.log(found.length, require("zookeeper/lib/constants").ZOO_EPHEMERAL);`;
   expect(await run("files.cjs", source)).toBe("7 1");
 });

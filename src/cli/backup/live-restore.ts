@@ -18,7 +18,6 @@ import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { MAX_TTL_MS } from "../../server/tree/ephemeral-owner.ts";
 import type { Znode } from "../../server/tree/store/znode-records.ts";
-import { showProgress } from "../progress-line.ts";
 import { isSameAcl, isWithin } from "./compare.ts";
 import { Refusal } from "./refusal.ts";
 
@@ -26,6 +25,9 @@ import { Refusal } from "./refusal.ts";
 const COUNTER_NODE = "restored-counter";
 
 const NO_DATA = Buffer.alloc(0);
+
+/** Is called for each node or batch, with a function that says how far the work is. */
+type ShowProgress = (describe: () => string) => void;
 
 /** What a restore has to do. The Znodes belong to the earlier tree. */
 export interface Changes {
@@ -65,6 +67,7 @@ export async function compareWithLive(
   tree: DataTree,
   top: string,
   zk: ZooKeeper,
+  showProgress: ShowProgress = () => {},
 ): Promise<Changes> {
   const start = tree.get(top);
   if (start === undefined)
@@ -96,7 +99,7 @@ export async function compareWithLive(
     if ((await readLiveNode(zk, tree, node)) === null) addCreation(node);
   }
 
-  for await (const { node, live } of withLiveNodes(zk, tree, start)) {
+  for await (const { node, live } of withLiveNodes(zk, tree, start, showProgress)) {
     if (tree.ephemeralKind(node) === "ephemeral") {
       ephemerals++;
     } else if (live === null) {
@@ -115,7 +118,7 @@ export async function compareWithLive(
 
   let deletedCount = 0;
   let maxCzxid = 0;
-  for await (const { czxid } of surplusNodes(zk, tree, top)) {
+  for await (const { czxid } of surplusNodes(zk, tree, top, showProgress)) {
     deletedCount++;
     maxCzxid = Math.max(maxCzxid, czxid);
   }
@@ -123,14 +126,19 @@ export async function compareWithLive(
   // The operator is not told of nodes that are created from now on, so those must stay.
   async function* deletedPaths(): AsyncGenerator<string> {
     if (deletedCount === 0) return;
-    for await (const { path } of surplusNodes(zk, tree, top, maxCzxid)) yield path;
+    for await (const { path } of surplusNodes(zk, tree, top, showProgress, maxCzxid)) yield path;
   }
 
   return { created, dataSet, aclSet, deletedCount, deletedPaths, counters, ephemerals };
 }
 
 /** Each node of the earlier subtree with its live counterpart, parents before their children. */
-async function* withLiveNodes(zk: ZooKeeper, tree: DataTree, top: Znode) {
+async function* withLiveNodes(
+  zk: ZooKeeper,
+  tree: DataTree,
+  top: Znode,
+  showProgress: ShowProgress,
+) {
   // If a node is missing, so is everything below it, and that need not be read.
   let missing: string | null = null;
   const isKnownMissing = (node: Znode) => missing !== null && isWithin(tree.path(node), missing);
@@ -185,6 +193,7 @@ async function* surplusNodes(
   zk: ZooKeeper,
   tree: DataTree,
   top: string,
+  showProgress: ShowProgress,
   maxCzxid = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<{ readonly path: string; readonly czxid: number }> {
   const skips = (path: string): boolean => {
@@ -222,6 +231,7 @@ export async function applyChanges(
   changes: Changes,
   tree: DataTree,
   zk: ZooKeeper,
+  showProgress: ShowProgress = () => {},
   maxRequestBytes?: number,
 ): Promise<void> {
   let count = 0;

@@ -1,6 +1,5 @@
 /** The size of each subtree of a snapshot, for the toolkits that look for what takes the space. */
 import { type DataTree, nodesBelow } from "../../server/tree/data-tree.ts";
-import type { Znode } from "../../server/tree/store/znode-records.ts";
 import { readSnapshot } from "./files.ts";
 
 export interface Subtree {
@@ -13,7 +12,7 @@ export interface Subtree {
 
 export interface MeasuredTree {
   readonly tree: DataTree;
-  subtreeOf(node: Znode): Subtree;
+  subtreeOf(node: DataTree["root"]): Subtree;
 }
 
 /** Loads a snapshot, and measures all its subtrees. */

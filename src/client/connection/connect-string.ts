@@ -72,7 +72,7 @@ function parseServer(part: string): ServerAddress {
   return { host, port: parsePort(part.slice(colon + 1), part) };
 }
 
-/** Whether an address has all eight groups, or "::" in place of some. An IPv4 part counts as two. */
+/** Whether an address has all eight groups, or "::" for some. An IPv4 part counts as two. */
 function isCompleteIpv6(address: string): boolean {
   return address.includes("::") || /^([^:]+:){6}([^:]+:[^:]+|\d+(\.\d+){3})$/.test(address);
 }

@@ -17,6 +17,7 @@ import type { DataTree } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf, UsageError } from "../../command-line.ts";
 import { stderr, stdout } from "../../output.ts";
+import { showProgress } from "../../progress-line.ts";
 import { applyChanges, type Changes, compareWithLive } from "../live-restore.ts";
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
@@ -197,7 +198,7 @@ async function restoreIntoEnsemble(
     await zk.addAuth(scheme, credentials.join(":"));
   }
 
-  const changes = await compareWithLive(tree, subtree, zk);
+  const changes = await compareWithLive(tree, subtree, zk, showProgress);
   const { created, dataSet, aclSet, deletedCount, counters, ephemerals } = changes;
   printLine(
     `Nodes to create: ${created.length}; to delete: ${deletedCount}; ` +
@@ -219,7 +220,7 @@ async function restoreIntoEnsemble(
     );
   }
 
-  await applyChanges(changes, tree, zk, maxRequestBytes);
+  await applyChanges(changes, tree, zk, showProgress, maxRequestBytes);
   printLine("Done.");
 }
 
