@@ -11,7 +11,6 @@ import {
   type OptionValues,
 } from "@commander-js/extra-typings";
 import { FileFormatError } from "../common/errors.ts";
-import { endProgress } from "./progress-line.ts";
 
 /**
  * Wrong usage that the declaration of the options cannot express. The message is a full sentence,
@@ -64,8 +63,6 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
       command.parse(args, { from: "user" });
       return await main(...command.processedArgs, command.opts());
     } catch (error) {
-      endProgress();
-
       // commander also throws after it has printed the help that was asked for.
       if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : EXIT_CODE_OF_MISUSE;
       if (!(error instanceof UsageError || error instanceof FileFormatError)) throw error;

@@ -20,7 +20,7 @@ import { escapeControls } from "../../common/untrusted-text.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
 import { stdout } from "../output.ts";
-import { showProgress } from "../progress-line.ts";
+import { endProgress, showProgress } from "../progress-line.ts";
 import { joinLogs, LogReader, unexplainedOutagesOf } from "./log-reader.ts";
 import { decodeTraceLine } from "./trace-decoder.ts";
 
@@ -64,6 +64,8 @@ async function explain(
     } catch (error) {
       if (error instanceof FileFormatError) throw error;
       throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
+    } finally {
+      endProgress();
     }
   }
 
