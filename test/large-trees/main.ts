@@ -14,7 +14,8 @@ import { creationsOf, SHAPES, type Shape, TOP } from "./shapes.ts";
 
 const NAMES = Object.keys(SHAPES);
 
-const HEAP_MIB = { short: 24, large: 128 };
+/** With half of this, the commands still work, but mostly collect garbage. */
+const HEAP_MIB = { short: 48, large: 128 };
 
 /** For Node itself, its heap, and buffers that wait for the garbage collector. */
 const BASE_BYTES = 260e6;

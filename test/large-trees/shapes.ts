@@ -25,7 +25,7 @@ export const SHAPES: Readonly<Record<string, Shape>> = {
     pathOf: (index) => "/nöde".repeat(index + 1),
   },
   heavy: {
-    nodes: { short: 400, large: 6000 },
+    nodes: { short: 600, large: 6000 },
     dataBytes: 100_000,
     pathOf: (index) => `/node-${index}`,
   },
