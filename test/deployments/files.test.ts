@@ -114,9 +114,13 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
     await succeeds(tryToApply(manifest));
   });
 
-  test("the notes warn only if the sessions have no secret", async () => {
-    expect(await succeeds(install("e", {}))).toContain("WARNING");
-    expect(await succeeds(install("e", { sessions: { secret: "a" } }))).not.toContain("WARNING");
+  test("the notes warn until sessions have a secret and empty servers do not vote", async () => {
+    const sessions = { secret: "a" };
+    const settings = { "db.autocreate": false };
+
+    expect(await succeeds(install("e", {}))).toContain("WARNING: sessions.secret is not set");
+    expect(await succeeds(install("e", { sessions }))).toContain("an empty volume votes");
+    expect(await succeeds(install("e", { sessions, settings }))).not.toContain("WARNING");
   });
 
   test("an upgrade cannot go to one server", async () => {
