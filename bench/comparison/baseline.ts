@@ -29,5 +29,5 @@ export function withCommit(
   commit: RecordedCommit,
 ): RecordedCommit[] {
   const others = recorded.filter(({ revision }) => revision !== commit.revision);
-  return [...others, commit].sort((a, b) => a.committed.localeCompare(b.committed));
+  return [...others, commit].sort((a, b) => a.committed.localeCompare(b.committed, "en"));
 }

@@ -1,7 +1,8 @@
 /**
  * `npm run check -- laptop`: the commands of the README, as a developer with a Mac would run them:
  * in a download without .git, and as an ordinary user. On Linux, the Mac is emulated
- * (as-on-a-mac.ts).
+ * (as-on-a-mac.ts). The developer's settings are not ours either: a German locale, a time zone far
+ * from UTC, and a git that checks out text with CRLF.
  */
 import {
   cpSync,
@@ -34,7 +35,8 @@ const TIMEOUT_MS = 20 * 60_000;
 const command = commandLine(
   "npm run check -- laptop",
   `Runs the commands of the README in a copy without .git, as an ordinary user. On Linux it emulates
-  a Mac: no /proc, only 127.0.0.1, slow syncs, and a temporary folder behind a symbolic link.`,
+  a Mac: no /proc, only 127.0.0.1, slow syncs, and a temporary folder behind a symbolic link.
+  The locale is German, and the files are checked out with core.autocrlf=true.`,
 ).argument("[uses...]", `${NAMES.join(", ")} (default: all)`);
 
 /** Fills a home directory, and returns the options with which commands run there. */
@@ -45,6 +47,7 @@ async function prepare(home: string) {
 
   const files = readdirSync(inCheckout(".")).filter((name) => !NOT_DOWNLOADED.includes(name));
   await execa("cp", ["-RP", ...files.map((name) => inCheckout(name)), cwd]);
+  await checkOutAsOnWindows(cwd, join(home, "repository"));
 
   const folders = process.env["PATH"]!.split(delimiter);
   for (const name of PROGRAMS) {
@@ -64,6 +67,8 @@ async function prepare(home: string) {
     PATH: join(home, "bin"),
     TMPDIR: join(home, "tmp/"),
     PORT: String(await consecutiveFreePorts(3)),
+    LC_ALL: "de_DE.UTF-8",
+    TZ: "Pacific/Chatham",
     NO_COLOR: "1",
     npm_config_update_notifier: "false",
     ...(process.platform === "linux" && { NODE_OPTIONS: `--import=${emulation}` }),
@@ -76,6 +81,18 @@ async function prepare(home: string) {
     !(await execa(process.execPath, ["--version"], { ...user, cwd: "/", reject: false })).failed;
   if (canSwitch) await execa("chown", ["-R", `${NOBODY}:${NOBODY}`, home]);
   return { cwd, env, extendEnv: false, ...(canSwitch && user) };
+}
+
+/** Writes the files in `cwd` again, as Git for Windows would in a new clone. */
+async function checkOutAsOnWindows(cwd: string, repository: string): Promise<void> {
+  const git = execa({ cwd, env: { GIT_DIR: repository, GIT_WORK_TREE: cwd } });
+  await git`git init`;
+  await git`git add --all`;
+
+  // Git skips a file that looks unchanged.
+  const { stdout } = await git`git ls-files -z`;
+  for (const name of stdout.split("\0").slice(0, -1)) rmSync(join(cwd, name));
+  await git`git -c core.autocrlf=true checkout-index --all`;
 }
 
 async function works({ line, prints }: Use, options: Awaited<ReturnType<typeof prepare>>) {

@@ -21,7 +21,8 @@ export const USES: Readonly<Record<string, Use>> = {
   demo: { line: "npm run demo:violation", prints: "verdict: violation" },
   program: {
     line:
-      "npm run faults -- --run 'sleep 4 | bin/zoetrope cli -server $ZOOKEEPER_CONNECT; " +
+      "npm run faults -- --nemesis lose-answers " +
+      "--run 'sleep 4 | bin/zoetrope cli -server $ZOOKEEPER_CONNECT; " +
       "bin/zoetrope cli -server $ZOOKEEPER_CONNECT ls /' && npm run check:linearizability",
     prints: "The program passed",
   },

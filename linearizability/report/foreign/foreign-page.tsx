@@ -189,5 +189,5 @@ function lanesOf(
 
 function processesOf(operations: readonly ForeignOperation[]): string[] {
   const names = new Set(operations.map(({ process }) => process));
-  return [...names].sort((a, b) => Number(a) - Number(b) || a.localeCompare(b));
+  return [...names].sort((a, b) => Number(a) - Number(b) || a.localeCompare(b, "en"));
 }

@@ -168,7 +168,7 @@ function arrow(
   return {
     from: laneOf(from),
     to: laneOf(to),
-    name: count === 1 ? name : `${name} ×${count.toLocaleString()}`,
+    name: count === 1 ? name : `${name} ×${count.toLocaleString("en")}`,
     ...(zxid >= 0 && { detail: isVote ? `(0x${zxid.toString(16)})` : `0x${zxid.toString(16)}` }),
     kind: isVote ? "election" : "zab",
     sentMs,
