@@ -1,6 +1,6 @@
 /**
  * `npm run bench`, which has these modes:
- * - compare (the default): is the working tree slower than the recorded baseline?
+ * - compare (the default): is the working tree slower than before the change?
  * - record: adds a commit to the history, whose newest commit is the baseline.
  * - measure: prints tables of throughput and latency, also beside Apache ZooKeeper.
  * - connect: puts load on servers that are already running.

@@ -59,3 +59,8 @@ function percentile(values: readonly number[], percent: number): number {
 export function median(values: readonly number[]): number {
   return percentile(values, 50);
 }
+
+/** The load generator has one thread. With less time to spare than this, servers wait for it. */
+export function isGeneratorSaturated(shareOfCore: number): boolean {
+  return shareOfCore > 0.85;
+}

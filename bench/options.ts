@@ -19,7 +19,7 @@ import { SLOWDOWN_NAMES, type SlowdownName } from "./slowdowns/catalogue.ts";
 export interface CompareOptions {
   readonly kind: "compare";
 
-  /** The revision to compare with; null for the recorded baseline. */
+  /** The revision to compare with; null lets the bench choose it. */
   readonly against: string | null;
 
   readonly loads: readonly LoadName[];
@@ -103,9 +103,10 @@ const SECONDS = 2;
 export const command = commandLine(
   "npm run bench --",
   `Without options: shows whether throughput, latency or the round trip of a read-heavy load has
-  become worse since the last recorded commit. That commit is built, and its servers run in turns
-  with those of the working tree. Takes up to five minutes, and needs a machine that does nothing
-  else.
+  become worse by your change. Changed files are compared with HEAD, a branch with the commit at
+  which it left main, and an unchanged main with the last recorded commit. That commit is built, and
+  its servers run in turns with those of the working tree. Takes up to five minutes, and needs a
+  machine that does nothing else.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
   undecided result is no failure.`,
@@ -139,7 +140,7 @@ export const command = commandLine(
     new Option(
       "--record [revision]",
       "measure HEAD or this commit beside the fixed reference, and add it to the history in " +
-        "bench/baseline.json. Later comparisons are made with the newest commit there",
+        "bench/baseline.json. An unchanged main is compared with the newest commit there",
     ).conflicts([...MEASURING, "against", "loads", "out", "serverBuild", "plantedSlowdown"]),
   )
   .option("--reason <text>", "with --record: why the commit may be worse than the reference")

@@ -175,7 +175,7 @@ const Change = S.Struct({
 
   verdict: Verdict,
 
-  /** Why the verdict is "undecided", in whole sentences; null for all other verdicts. */
+  /** Why the verdict is "undecided", or the figure says too little, in sentences; else null. */
   doubt: S.NullOr(S.String),
 
   /** The share by which it is worse at most; null if the machine may have hidden a larger loss. */
@@ -216,7 +216,7 @@ export const Baseline = S.Struct({
   /** The full hash of the commit beside which all recorded ones were measured. */
   reference: S.String,
 
-  /** Oldest first. `npm run bench` compares the working tree with the last. */
+  /** Oldest first. `npm run bench` compares an unchanged main with the last. */
   recorded: S.Array(RecordedCommit),
 });
 export type Baseline = typeof Baseline.Type;

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { sum } from "d3-array";
 import { EVENTS, SeedSnapshots } from "./events/events.ts";
-import { median } from "./measurement.ts";
+import { isGeneratorSaturated, median } from "./measurement.ts";
 import type { Progress } from "./report/progress.ts";
 import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
 import type { Measurement } from "./results.ts";
@@ -216,7 +216,7 @@ export function generatorNote(measurements: readonly Measurement[], ours: string
   const figures =
     `The load generator used at most ${share} (${busiest.scenario}, ` +
     `${perOperation.toFixed(2)} µs per request)`;
-  return busiest.generatorCpuShare > 0.95
+  return isGeneratorSaturated(busiest.generatorCpuShare)
     ? `${figures}. In that scenario the generator may limit the throughput, so compare ` +
         "the column CPU/op instead."
     : `${figures}. Servers on the same machine compete with it for the cores.`;

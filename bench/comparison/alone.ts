@@ -5,7 +5,7 @@ import { median } from "../measurement.ts";
 import { inUnit } from "../report/table.ts";
 import { thisMachine } from "../results.ts";
 import type { MeasuredSystem } from "../systems/system.ts";
-import { figuresOf, GROUPS, type Observed } from "./figures.ts";
+import { figuresOf, GROUPS, limitOfGenerator, type Observed } from "./figures.ts";
 import { type PassOptions, passesOf } from "./pass.ts";
 
 const PASSES = 3;
@@ -38,9 +38,14 @@ export async function measureAlone(
     ...[median(values), Math.min(...values), Math.max(...values)].map((it) => inUnit(it, unit)),
   ]);
   const groups = [...new Set(figures.map(({ group }) => group))];
+  const limits = figuresOf(options.loads).flatMap((figure) => {
+    const limit = limitOfGenerator(figure, passes);
+    return limit === null ? [] : `NOTE: ${figure.name}. ${limit}`;
+  });
   return [
     ...formatTable([["", "median", "lowest", "highest"], ...rows], { right: [1, 2, 3] }),
     "",
     ...groups.map((group) => `${group}: ${GROUPS[group]}`),
+    ...limits,
   ].join("\n");
 }

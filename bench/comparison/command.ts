@@ -1,7 +1,7 @@
 /**
  * The two modes of `npm run bench` that compare revisions. Without options, or with `--against`, it
  * checks whether the working tree is slower than another revision. With `--record`, it adds a
- * commit to bench/baseline.json, whose newest commit is the baseline of later comparisons.
+ * commit to the history in bench/baseline.json.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -14,6 +14,7 @@ import { Baseline, Comparison, thisMachine } from "../results.ts";
 import { zoetrope } from "../systems/system.ts";
 import { measureAlone } from "./alone.ts";
 import { unexplained, withCommit } from "./baseline.ts";
+import { chooseRevision } from "./choice.ts";
 import { compare } from "./compare.ts";
 import { HEADLINE_LOADS } from "./loads.ts";
 import { describeLoad, isBusy, measureFreeShare } from "./machine.ts";
@@ -31,6 +32,13 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const date = new Date().toISOString();
   const out = resultFile(options.out, date);
 
+  const { revision, reason } =
+    against === null
+      ? chooseRevision(CHECKOUT, baseline.recorded.at(-1)?.revision ?? baseline.reference)
+      : { revision: against, reason: "the commit that you have named with --against" };
+  const commit = commitOf(revision);
+  if (commit !== null) say(`Comparing with ${commit.slice(0, 8)}: ${reason}.`);
+
   const freeShare = await measureFreeShare();
   if (isBusy(freeShare)) {
     announce(
@@ -45,8 +53,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const now = zoetrope(CHECKOUT, { probe: false, build: serverBuild ?? build(CHECKOUT), slowdown });
   if (!HAS_USAGE) announce(NO_USAGE);
 
-  const revision = against ?? baseline.recorded.at(-1)?.revision ?? baseline.reference;
-  if (against === null && commitOf(revision) === null) {
+  if (against === null && commit === null) {
     say(`${await measureAlone(now, options, out)}\n\nWritten: ${out}\n`);
     say(
       "There is nothing to compare with, because this copy lacks the recorded commit " +
@@ -63,7 +70,8 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   say(`${resultText(changes)}\n\nnow:    ${now.title}\nbefore: ${other.title}`);
 
   const html = out.replace(/(\.json)?$/, ".html");
-  const comparison = { date, machine: thisMachine(), now: now.title, before: other.title, changes };
+  const titles = { now: now.title, before: `${other.title}, which is ${reason}` };
+  const comparison = { date, machine: thisMachine(), ...titles, changes };
   writeJsonFile(Comparison, out, comparison, 1);
   const { comparisonPage } = await import("./comparison-page.tsx");
   writeFileSync(html, comparisonPage(comparison, baseline));
@@ -121,7 +129,7 @@ export async function recordRevision(options: RecordOptions): Promise<number> {
   const all = withCommit(recorded, entry);
   writeJsonFile(Baseline, BASELINE, { reference, recorded: all });
 
-  say(`Written: ${BASELINE}. npm run bench compares with ${all.at(-1)?.revision.slice(0, 8)}.`);
+  say(`Written: ${BASELINE}. Its newest commit is ${all.at(-1)?.revision.slice(0, 8)}.`);
   return 0;
 }
 

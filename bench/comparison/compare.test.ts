@@ -29,13 +29,16 @@ interface World {
 
   /** The µs by which the load generator itself is late. */
   readonly lateP99?: number;
+
+  /** The share of a core that the load generator uses. */
+  readonly generatorShare?: number;
 }
 
 /** The noise of real passes on a quiet machine with two cores. */
 const QUIET = 0.05;
 
 function simulate(seed: number, world: World): Change[] {
-  const { noise = QUIET, slowdown = {}, freeShare = 1, lateP99 = 0 } = world;
+  const { noise = QUIET, slowdown = {}, freeShare = 1, lateP99 = 0, generatorShare = 0.4 } = world;
   const random = new Random(seed);
 
   // Nearly normal, but one value in 50 is disturbed three times as much.
@@ -49,7 +52,8 @@ function simulate(seed: number, world: World): Change[] {
       const time = (slower[load] ?? 1) * factor(load === "sustained" ? 2.5 * noise : noise);
       const p99 = 4000 * (slower[load] ?? 1) * factor(3 * noise);
       const latency = { p50: 500 * time, p99, lateP99 };
-      return [{ seconds: time, requests: 1000, serverCpu: factor(noise), ...latency }];
+      const cpu = { serverCpu: factor(noise), generatorCpu: generatorShare * time };
+      return [{ seconds: time, requests: 1000, ...cpu, ...latency }];
     };
     return {
       turns: Object.fromEntries(loads.map((load) => [load, turnsOf(load)])),
@@ -118,7 +122,11 @@ describe("an undecided figure says why", () => {
 
   test("it says what is known: the worse end of its interval", () => {
     const observed = (requests: number): Observed => ({
-      turns: { reads: [{ seconds: 1, requests, serverCpu: 1, p50: 1, p99: 1, lateP99: 0 }] },
+      turns: {
+        reads: [
+          { seconds: 1, requests, serverCpu: 1, generatorCpu: 0, p50: 1, p99: 1, lateP99: 0 },
+        ],
+      },
       start: { cpuMs: 1, bytes: 1 },
     });
     const before = observed(100);
@@ -150,13 +158,29 @@ describe("an undecided figure says why", () => {
 });
 
 test("a turn in which the machine has stalled does not count for the p99", () => {
-  const turn = { seconds: 1, requests: 1, serverCpu: 1, p50: 500, p99: 3000, lateP99: 0 };
+  const turn = {
+    seconds: 1,
+    requests: 1,
+    serverCpu: 1,
+    generatorCpu: 0,
+    p50: 500,
+    p99: 3000,
+    lateP99: 0,
+  };
   const turns = { latency: [turn, { ...turn, p99: 20_000, lateP99: 15_000 }] };
   expect(P99.read({ turns, start: { cpuMs: 1, bytes: 1 } })).toBeCloseTo(3000);
 });
 
 test("a server's stall in only one turn of each pass makes throughput and latency slower", () => {
-  const turn = { seconds: 0.1, requests: 1000, serverCpu: 1, p50: 500, p99: 3000, lateP99: 0 };
+  const turn = {
+    seconds: 0.1,
+    requests: 1000,
+    serverCpu: 1,
+    generatorCpu: 0,
+    p50: 500,
+    p99: 3000,
+    lateP99: 0,
+  };
   const observed = (last: typeof turn): Observed => {
     const turns = [...new Array<typeof turn>(15).fill(turn), last];
     return { turns: { throughput: turns, latency: turns }, start: { cpuMs: 1, bytes: 1 } };
@@ -184,4 +208,11 @@ test("the page has the headlines, all figures, and the history with its reasons"
     expect(html).toContain(text);
   }
   expect(html).not.toMatch(/NaN|undefined|Infinity|<b>now/);
+});
+
+test("a throughput that the load generator has limited is never called not slower", () => {
+  const changes = simulate(1, { noise: 0.01, generatorShare: 0.97 });
+
+  expect(headings(changes).slice(0, 2)).toEqual(["Throughput: UNDECIDED", "Latency: not slower"]);
+  expect(changes[0]!.doubt).toContain("The load generator was the limit: it used 97 %");
 });

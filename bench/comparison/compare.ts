@@ -6,7 +6,7 @@ import { mean } from "d3-array";
 import { median } from "../measurement.ts";
 import { Countdown } from "../report/progress.ts";
 import type { Change, Estimate } from "../results.ts";
-import { type Figure, figuresOf, isStalled, P99 } from "./figures.ts";
+import { type Figure, figuresOf, isStalled, limitOfGenerator, P99 } from "./figures.ts";
 import type { LoadName } from "./loads.ts";
 import { describeLoad, isBusy } from "./machine.ts";
 import { type Pass, type PassOptions, passesOf, type Sides } from "./pass.ts";
@@ -135,9 +135,17 @@ function judge(
 ): Pick<Change, "verdict" | "doubt" | "maxLoss"> {
   const verdict = verdictOf(estimate, figure);
   const maxLoss = maxLossOf(estimate, figure.unit);
-  if (verdict === "worse" || verdict === "better") return { verdict, doubt: null, maxLoss };
 
-  const hidden = whatHidesChange(figure, passes);
+  // A change that shows in spite of the generator's limit is real, but may be larger.
+  const limitOn = (side: keyof Sides) =>
+    limitOfGenerator(
+      figure,
+      passes.map((pass) => pass[side]),
+    );
+  const limit = limitOn("before") ?? limitOn("now");
+  if (verdict === "worse" || verdict === "better") return { verdict, doubt: limit, maxLoss };
+
+  const hidden = whatHidesChange(figure, passes) ?? limit;
   if (hidden !== null) return { verdict: "undecided", doubt: hidden, maxLoss: null };
 
   if (verdict === "not-worse") return { verdict, doubt: null, maxLoss };

@@ -5,6 +5,7 @@
 import { mean, sum } from "d3-array";
 import type { Turn } from "../load/jobs/job.ts";
 import { HAS_USAGE } from "../load/process-usage.ts";
+import { isGeneratorSaturated } from "../measurement.ts";
 import type { Unit } from "../results.ts";
 import { FIXED_RATE, LOADS, type LoadName } from "./loads.ts";
 
@@ -137,4 +138,22 @@ export const FIGURES: readonly Figure[] = [
 export function figuresOf(loads: readonly LoadName[]): Figure[] {
   const measurable = FIGURES.filter(({ group }) => HAS_USAGE || group !== "Costs");
   return measurable.filter(({ load }) => load === null || loads.includes(load));
+}
+
+/** Sentences that say that the load generator has limited a throughput; null if it has not. */
+export function limitOfGenerator(
+  { unit, load }: Figure,
+  passes: readonly Observed[],
+): string | null {
+  if (unit !== "/s" || load === null) return null;
+
+  const turns = passes.flatMap((observed) => observed.turns[load] ?? []);
+  const share = sum(turns, (turn) => turn.generatorCpu) / sum(turns, (turn) => turn.seconds);
+  if (!isGeneratorSaturated(share)) return null;
+
+  return (
+    `The load generator was the limit: it used ${Math.round(100 * share)} % of its one core, so ` +
+    "the servers may be able to do more. Go by their CPU time, or give the bench fewer cores " +
+    "(on Linux: taskset -c 0,1 npm run bench)."
+  );
 }

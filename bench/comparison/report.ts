@@ -65,8 +65,9 @@ export function conclusionOf(changes: readonly Change[]): string[] {
 
   // Figures with the same reason share a line.
   for (const doubt of new Set(changes.flatMap((change) => change.doubt ?? []))) {
-    const names = changes.filter((change) => change.doubt === doubt).map(({ name }) => name);
-    lines.push(`UNDECIDED: ${names.join("; ")}. ${doubt}`);
+    const own = changes.filter((change) => change.doubt === doubt);
+    const label = own.every(({ verdict }) => verdict === "undecided") ? "UNDECIDED" : "NOTE";
+    lines.push(`${label}: ${own.map(({ name }) => name).join("; ")}. ${doubt}`);
   }
   return lines;
 }

@@ -12,6 +12,8 @@ import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { CHECKOUT, REVISIONS } from "../paths.ts";
 
+const git = gitIn(CHECKOUT);
+
 export interface BuiltRevision {
   readonly directory: string;
 
@@ -51,7 +53,9 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
   mkdirSync(unfinished, { recursive: true });
   try {
     const archive = join(unfinished, "sources.tar");
-    run("git", ["archive", "--output", archive, commit], CHECKOUT);
+
+    // An old revision has no .gitattributes that would keep its scripts from getting CRLF.
+    run("git", ["-c", "core.autocrlf=false", "archive", "--output", archive, commit], CHECKOUT);
     run("tar", ["-xf", archive], unfinished);
     rmSync(archive);
 
@@ -112,8 +116,10 @@ function run(command: string, args: readonly string[], cwd: string): void {
   if (failed) throw new UsageError(`The other revision cannot be built. ${message}`);
 }
 
-/** Runs git in this checkout. Returns its output, or null if it failed. */
-function git(...args: string[]): string | null {
-  const { failed, stdout } = execaSync("git", ["-C", CHECKOUT, ...args], { reject: false });
-  return failed ? null : stdout;
+/** Returns a function that runs git in a folder, and returns its output, or null if it failed. */
+export function gitIn(folder: string): (...args: string[]) => string | null {
+  return (...args) => {
+    const { failed, stdout } = execaSync("git", ["-C", folder, ...args], { reject: false });
+    return failed ? null : stdout;
+  };
 }

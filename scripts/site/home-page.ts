@@ -60,7 +60,7 @@ const FEATURES = [
   {
     title: "Follow the speed",
     details:
-      "The bench runs a change beside the last baseline. A slower commit becomes the baseline " +
+      "The bench runs a change beside its parent commit. A slower commit becomes the baseline " +
       "only with a written reason.",
     link: "/demo/bench",
     linkText: "See the history",

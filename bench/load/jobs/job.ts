@@ -85,6 +85,9 @@ export interface Turn {
   /** The CPU time of all servers together, in seconds. */
   readonly serverCpu: number;
 
+  /** The CPU time of the load generator, in seconds. */
+  readonly generatorCpu: number;
+
   /** The latency of the requests, in µs. */
   readonly p50: number;
   readonly p99: number;

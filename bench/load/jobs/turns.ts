@@ -104,6 +104,7 @@ async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number)
   tally.writes.reset();
   const cpuBefore = totalCpuSeconds(target.pids);
 
+  const ownUsageBefore = process.cpuUsage();
   const startedMs = performance.now();
   signal(target, "SIGCONT");
   if (pacer === null) {
@@ -116,6 +117,7 @@ async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number)
   pacer?.stop();
   await Promise.all(sessions.map((session) => session.stop()));
   const seconds = (performance.now() - startedMs) / 1000;
+  const { user, system } = process.cpuUsage(ownUsageBefore);
   signal(target, "SIGSTOP");
 
   if (tally.errors > 0) {
@@ -130,6 +132,7 @@ async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number)
     seconds,
     requests: latency.count,
     serverCpu: totalCpuSeconds(target.pids) - cpuBefore,
+    generatorCpu: (user + system) / 1e6,
     p50: latency.percentiles.p50,
     p99: latency.percentiles.p99,
     lateP99: pacer?.lateness.percentile(99) ?? 0,
