@@ -25,6 +25,8 @@ import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
 import { MESSAGES } from "./messages.ts";
+import { ANNOTATIONS } from "./overview/annotations.ts";
+import { withCaption } from "./overview/caption.ts";
 import { layoutsOf } from "./overview/layouts.ts";
 import { overviewSvg } from "./overview/svg.tsx";
 import { SpecPlaces } from "./spec-places.ts";
@@ -64,7 +66,9 @@ export async function drawnChartData(data = readJsonFile(CoverageData, COVERAGE_
     const drawn = placed.map((layout) =>
       serializeLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
-    views.push({ name, title, group: chart.role, chart: chart.machine.id, role, layouts: drawn });
+    const { rule = "", opensWhole = false } = ANNOTATIONS[name] ?? {};
+    const about = { name, title, rule, opensWhole, role };
+    views.push({ ...about, group: chart.role, chart: chart.machine.id, layouts: drawn });
     layouts.set(name, placed);
   }
 
@@ -88,8 +92,10 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   files.set("zab.wide.svg", summarySvg(failover, WIDE));
   files.set("sequence.svg", sequenceSvg(failover));
 
-  for (const { name, layouts } of chartData.views) {
-    files.set(`${name}.svg`, overviewSvg(layouts[0]!, name));
+  for (const { name, chart } of VIEWS) {
+    const picture = withCaption(layouts.get(name)![0]!, ANNOTATIONS[name] ?? {});
+    const layout = serializeLayout(picture, chartData.charts[charts.indexOf(chart)] as Chart);
+    files.set(`${name}.svg`, overviewSvg(layout, name));
   }
 
   const details = new Map<string, Placed>();

@@ -102,6 +102,18 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     }
   });
 
+  test.for(["election", "leader", "follower", "observer"])(
+    "opens the %s whole and legible on a laptop",
+    async (name) => {
+      await page.setViewportSize({ width: 1440, height: 800 });
+      await page.goto(`${INDEX}#${name}`);
+      await pane(name).waitFor();
+
+      await expect.poll(async () => (await drawing()).scale).toBeGreaterThan(0.85);
+      expect((await drawing()).bottom).toBeLessThan(801);
+    },
+  );
+
   test("colours a chart by the model-based tests, and says why one leaves out a transition", async () => {
     await page.goto(`${INDEX}#leader`);
     await pane("leader").waitFor();

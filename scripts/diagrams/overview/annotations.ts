@@ -9,7 +9,7 @@
 
 /** The annotations of one view. */
 export interface Annotations {
-  /** The chart's rule in a few sentences. It stands above the picture. */
+  /** The chart's rule in a few sentences. It stands above or beside the picture. */
   readonly rule?: string;
 
   /**
@@ -53,6 +53,9 @@ export interface Annotations {
   /** Whether the viewer cannot close its boxes, because that would hide the chart's rule. */
   readonly staysOpen?: true;
 
+  /** Whether the viewer makes it fit on the screen at first, and closes boxes if it must. */
+  readonly opensWhole?: true;
+
   /** The name of a similar view. Whatever differs from that view is marked. */
   readonly comparedWith?: string;
 }
@@ -66,6 +69,7 @@ const LEADER: Annotations = {
     "The winner of the election may serve only after a quorum has promised to follow its new " +
     "epoch, and a quorum has stored its history. The leader counts as a member of both. " +
     TWO_EPOCHS,
+  opensWhole: true,
   normalWay: [
     "looking",
     "leading.discovery.awaitingFollowers",
@@ -109,6 +113,7 @@ const LEADER: Annotations = {
 /** What a follower and an observer have in common. `role` is the state of their role. */
 function learner(role: "following" | "observing") {
   return {
+    opensWhole: true,
     normalWay: [
       "looking",
       `${role}.discovery.connecting`,
@@ -181,6 +186,7 @@ const ELECTION: Annotations = {
     "is no epoch: it only numbers the elections, so that delayed votes of an earlier one do not " +
     "count.",
   staysOpen: true,
+  opensWhole: true,
   normalWay: [
     "idle",
     "looking.collecting",
@@ -207,9 +213,12 @@ const ELECTION: Annotations = {
     "looking NOTIFICATION [voteOfNewerRound]": "(enter that round)",
     "looking NOTIFICATION [voteOfOlderRound]": "/ answer with its own vote",
     "looking NOTIFICATION [betterVoteOfThisRound]": "(by epoch, zxid, id: adopt it)",
+    "looking NOTIFICATION [senderMissedOurVote]": "/ count it, and repeat its own vote",
     "looking NOTIFICATION [quorumAgreesAfterVote]": "/ count it, and check again",
     "looking NOTIFICATION [voteOfThisRound]": "/ count it",
     "looking NOTIFICATION [otherConfigurationHasLeader]": "(after a reconfig)",
+    "looking NOTIFICATION [otherConfigurationUnconfirmed]": "/ ask that leader and its voters",
+    "looking NOTIFICATION [countsOnlyInOtherConfiguration]": "/ remember it",
     "looking NOTIFICATION [quorumFollowsALeader]": "(it comes late)",
     "looking APPOINTED": "(votes have failed, and heartbeats decide)",
     "awaitingEpoch NOTIFICATION [leaderOutvoted]": "/ give up the role",

@@ -1,4 +1,7 @@
-/** The text above an overview: the chart's rule, and what its colours and styles mean. */
+/**
+ * The text above the picture of an overview: the chart's rule, and what its colours and styles
+ * mean. The viewer shows both elsewhere, so that the chart has the whole height.
+ */
 import { ROW_HEIGHT } from "../../../src/web/viewer/picture.tsx";
 import type { Placed, Rect } from "../layout.ts";
 import { type Span, wrap } from "../text.ts";
@@ -13,7 +16,6 @@ const MARGIN = 8;
 export function withCaption(
   placed: Placed,
   { rule, normalWay, givingUp, comparedWith }: Annotations,
-  { showsRule }: { readonly showsRule: boolean },
 ): Placed {
   const key = [
     normalWay && "Bold: the normal way.",
@@ -26,7 +28,7 @@ export function withCaption(
   ].filter((sentence) => sentence !== undefined);
 
   const paragraphs: Span[] = [];
-  if (showsRule && rule !== undefined) paragraphs.push({ style: "remark", text: rule });
+  if (rule !== undefined) paragraphs.push({ style: "remark", text: rule });
   if (key.length > 0) paragraphs.push({ style: "faint", text: key.join(" ") });
   if (paragraphs.length === 0) return placed;
 

@@ -3,14 +3,15 @@
  * of several arrangements that fits a page and is legible.
  *
  * The web viewer can close a box to hide the states inside, and it cannot compute layouts. So there
- * is also a layout for each combination of closed boxes, and a narrow one for small panes.
+ * is also a layout for each combination of closed boxes, a narrow one for small panes, and a flat
+ * one for a chart that must fit on a screen.
  *
  * This file is the entry to its folder. A picture is made in these steps:
  * 1. ../views.ts and ../figures.ts cut the *figure* from the chart: the states and edges to show.
  * 2. arrows.ts turns the edges into arrows, and labels.ts writes the text of arrows and boxes. Both
  *    follow the handwritten annotations.ts.
  * 3. arrangement.ts gives everything its place. The result is a *layout*, of the type `Placed`.
- * 4. differences.ts and caption.ts add to the layout.
+ * 4. differences.ts adds to the layout, and so does caption.ts for a picture in a file.
  * 5. ../chart-data.ts turns it into the data from which the viewer and svg.tsx draw.
  */
 import type { DrawnChart } from "../chart-model.ts";
@@ -21,7 +22,6 @@ import { MESSAGES } from "../messages.ts";
 import { figureOfView, VIEWS, type View } from "../views.ts";
 import { ANNOTATIONS, type Annotations } from "./annotations.ts";
 import { type Arrangement, arrange } from "./arrangement.ts";
-import { withCaption } from "./caption.ts";
 import { withDifferences } from "./differences.ts";
 
 /** In px. */
@@ -41,6 +41,12 @@ const NARROW: readonly Arrangement[] = [110, 150, 200].map((label) => ({
   direction: "DOWN",
   widths: { row: 220, normalLabel: 230, label },
 }));
+
+/** For a screen, which has more width than height to spare. */
+const FLAT: readonly Arrangement[] = [
+  { direction: "DOWN", widths: { row: 600, normalLabel: 520, label: 300 } },
+  ...DOWN_ONLY,
+];
 
 /**
  * Returns the overview, which has all states and may be longer than a screen. It is followed by the
@@ -64,22 +70,20 @@ export async function layoutsOf(view: View): Promise<Placed[]> {
   const standsBeside = MESSAGES.some(([from]) => from === view.name);
   const needsNarrow = standsBeside || view.role !== "" || overview.width > 4 * overview.height;
 
-  // Narrow panes have no room for the rule.
-  const layouts: { placed: Placed; showsRule: boolean }[] = [];
+  const layouts: Placed[] = [];
   const combinations = annotations.staysOpen ? [[]] : waysToClose(stateAt(whole.root, view.role));
   for (const closed of combinations) {
-    const placed = closed.length === 0 ? overview : await place(closed, whenClosed);
-    layouts.push({ placed, showsRule: true });
-    if (needsNarrow) layouts.push({ placed: await place(closed, NARROW), showsRule: false });
+    layouts.push(closed.length === 0 ? overview : await place(closed, whenClosed));
+    if (needsNarrow) layouts.push(await place(closed, NARROW));
+    if (annotations.opensWhole) layouts.push(await place(closed, FLAT));
   }
 
   // The two views have the same boxes, so their layouts are in the same order.
   const other = VIEWS.find(({ name }) => name === annotations.comparedWith);
-  const others = other === undefined ? [] : await layoutsOf(other);
-  return layouts.map(({ placed, showsRule }, index) => {
-    const marked = other === undefined ? placed : withDifferences(placed, others[index] as Placed);
-    return withCaption(marked, annotations, { showsRule });
-  });
+  if (other === undefined) return layouts;
+
+  const others = await layoutsOf(other);
+  return layouts.map((placed, index) => withDifferences(placed, others[index] as Placed));
 }
 
 /**

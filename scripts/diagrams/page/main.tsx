@@ -10,6 +10,7 @@ import {
   type View,
   viewShowing,
 } from "../../../src/web/viewer/chart-data.ts";
+import { Notation } from "../../../src/web/viewer/notation.tsx";
 import { focusOf, type Selection, Viewer } from "../../../src/web/viewer/viewer.tsx";
 import { WIDE_SCREENS } from "../zab/picture-element.ts";
 import { INTRODUCTIONS, linkOf, parseLink, SIDE_BY_SIDE, viewsOf } from "./link.ts";
@@ -32,6 +33,9 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
 
   const views = viewsOf(chartData, name);
   const introduction = INTRODUCTIONS[name];
+
+  // The details of a selection take the place of the rule.
+  const showsRule = views.length === 1 && views[0]!.rule !== "" && selection === null;
 
   const select = (next: Selection | null): void => {
     // A single pane changes to the view that contains the selection.
@@ -112,14 +116,17 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
             showsCoverage={showsCoverage}
             setShowsCoverage={setShowsCoverage}
           />
-          <Viewer
-            key={views.length > 1 ? name : views[0]?.chart}
-            chartData={chartData}
-            views={views}
-            selection={selection}
-            select={select}
-            showsCoverage={showsCoverage}
-          />
+          <div class="chart">
+            <Viewer
+              key={views.length > 1 ? name : views[0]?.chart}
+              chartData={chartData}
+              views={views}
+              selection={selection}
+              select={select}
+              showsCoverage={showsCoverage}
+            />
+            {showsRule && <p class="rule">{views[0]!.rule}</p>}
+          </div>
         </>
       ) : (
         <main>
@@ -145,20 +152,13 @@ function toggleColorScheme(): void {
 
 function Help() {
   return (
-    <div id="help" popover="auto">
+    <div id="help" class="notation" popover="auto">
       <p>
         These charts are drawn from <code>spec/</code>. The same charts run in production, are
         searched by the model checker, and replay traces. Select a state or an arrow to see its
         details and to fire events.
       </p>
-      <p>
-        An arrow reads <code>event [guard] / action</code>. Events are blue if they come from the
-        network, purple from the disk, and red from a clock. Only a guard that runs stands in
-        brackets, and words in <i>italics</i> only explain. A stacked box has states inside; dashed
-        boxes are active together. An arrow that begins at the border of a box applies to all states
-        in that box, unless its label says <i>(from …)</i>. Most events that change no state are
-        listed in the details.
-      </p>
+      <Notation />
       <p>
         Drag or use the wheel to pan. With Ctrl, the wheel zooms. Keys: Tab goes to the next arrow
         or state, Enter selects it, the space bar opens or closes it, Escape closes the details.

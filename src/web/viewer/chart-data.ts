@@ -132,6 +132,10 @@ export type Message = readonly [
 export interface View {
   readonly name: string;
   readonly title: string;
+  /** What the chart achieves, in a few sentences; empty if that is not written down. */
+  readonly rule: string;
+  /** Whether boxes are closed at first, as far as that is needed to show the whole chart. */
+  readonly opensWhole: boolean;
   /** Heading under which it is listed. */
   readonly group: string;
   readonly chart: string;

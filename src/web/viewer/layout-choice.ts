@@ -63,19 +63,36 @@ export function revealing(closed: readonly string[], states: readonly string[]):
   return closed.filter((box) => !states.some((state) => state !== box && isWithin(state, box)));
 }
 
-/**
- * The layout in which these boxes are closed and all others open. Of several, the first that is
- * legible in `room`, if given.
- */
-export function layoutWith(view: View, closed: readonly string[], room: Size | null): Layout {
+/** The boxes that are closed when a view is opened in a pane of its own. */
+export function closedAtFirst(view: View, { height }: Size): string[] {
+  // The width is left out, because it changes with the panel of details.
+  const room = { width: Number.POSITIVE_INFINITY, height };
+  return closedIn(view.opensWhole ? layoutShowing(view, [], room) : view.layouts[0]!);
+}
+
+/** Of the layouts with these boxes closed, the one for a pane of its own. */
+export function layoutForScreen(view: View, closed: readonly string[], room: Size): Layout {
+  const matching = layoutsWith(view, closed);
+  if (!view.opensWhole) return matching[0]!;
+
+  const flattestFirst = matching.sort((a, b) => a.height - b.height);
+  return firstLegible(flattestFirst, { ...room, height: Number.POSITIVE_INFINITY });
+}
+
+/** Of the layouts with these boxes closed, the first that is legible in `room`. */
+export function layoutWith(view: View, closed: readonly string[], room: Size): Layout {
+  return firstLegible(layoutsWith(view, closed), room);
+}
+
+/** The layouts in which these boxes are closed and all others open. */
+function layoutsWith(view: View, closed: readonly string[]): Layout[] {
   const canToggle = (path: string): boolean => canOpen(view, path) && canClose(view, path);
   const matches = ({ boxes }: Layout): boolean =>
     boxes.every(
       ({ path, shape }) => (shape === "closed") === closed.includes(path) || !canToggle(path),
     );
 
-  const matching = view.layouts.filter(matches);
-  return room === null ? (matching[0] as Layout) : firstLegible(matching, room);
+  return view.layouts.filter(matches);
 }
 
 /**

@@ -19,7 +19,9 @@ import {
 import {
   canClose,
   canOpen,
+  closedAtFirst,
   closedIn,
+  layoutForScreen,
   layoutShowing,
   layoutWith,
   openLayout,
@@ -29,6 +31,7 @@ import {
   scaleToFollow,
   scaleToRead,
 } from "./layout-choice.ts";
+import { NotationButton } from "./notation.tsx";
 import { isOpen, Picture } from "./picture.tsx";
 
 /** What the reader can select: a state, or the transitions of an arrow. */
@@ -46,7 +49,7 @@ export interface PaneProps {
   readonly marked: readonly Transition[];
   /**
    * Whether the pane has little room, and closes boxes by itself to keep the text legible.
-   * Otherwise it begins with the view's first layout.
+   * Otherwise it does so only at first, and then leaves the boxes to the reader.
    */
   readonly isCramped: boolean;
   /** Whether the wheel scrolls the page instead of the chart. With Ctrl it zooms. */
@@ -104,18 +107,25 @@ export function Pane({
   // active state must always be seen.
   const [manual, setManual] = useState<ManualChoice>();
   const newlyWanted = wanted.filter((path) => !manual?.wanted.includes(path));
-  const closed = revealing(manual?.closed ?? closedIn(view.layouts[0]!), [
-    ...newlyWanted,
-    ...active,
-  ]);
+  const closedBefore = manual?.closed ?? closedAtFirst(view, room);
+  const closed = revealing(closedBefore, [...newlyWanted, ...active]);
+
+  // If there is room, a box that was opened for a selection stays open after it.
+  useLayoutEffect(() => {
+    const isMeasured = room.height > 1;
+    if (!isCramped && isMeasured && closed.length < closedBefore.length) {
+      setManual({ closed, wanted });
+    }
+  });
 
   const chooseLayout = (): Layout => {
     if (showsAll) return openLayout(view, room.width);
+    if (!isCramped) return layoutForScreen(view, closed, room);
 
     // If the wheel scrolls the chart and not the page, the chart may be longer than its pane.
     const roomForLayout = scrolls ? room : { ...room, height: Number.POSITIVE_INFINITY };
-    if (isCramped && !manual) return layoutShowing(view, wanted, roomForLayout);
-    return layoutWith(view, closed, isCramped ? roomForLayout : null);
+    if (!manual) return layoutShowing(view, wanted, roomForLayout);
+    return layoutWith(view, closed, roomForLayout);
   };
   const layout = chooseLayout();
   const wholeHeight = layout.height * Math.min(1, room.width / layout.width);
@@ -256,6 +266,7 @@ export function Pane({
         <button type="button" title="Show the whole chart (0)" onClick={keys["0"]}>
           Fit
         </button>
+        {scrolls && <NotationButton rule={view.rule} />}
       </div>
     </div>
   );
