@@ -23,7 +23,7 @@ import { givenOf } from "../given-ensemble/options.ts";
 import { EVERYTHING, NEMESES, NONE } from "../nemeses/index.ts";
 import { isForProgram, PROGRAM_NEMESES } from "../nemeses/program.ts";
 import { WORKLOADS } from "../workloads/index.ts";
-import { CONNECT_VARIABLE } from "./program.ts";
+import { CONNECT_VARIABLE, SESSION_SECONDS } from "./program.ts";
 import {
   ENDLESS_SECONDS,
   FAULT_SECONDS,
@@ -49,7 +49,7 @@ const SINGLE_RUN = ["workload", "nemesis", "seconds", "faultSeconds", "servers",
 const NOT_WITH_PROGRAMS = ["workload", "load", "dataDirs"];
 
 /** The default length of a run with a program, which has room for all its default faults. */
-const PROGRAM_SECONDS = 90;
+const PROGRAM_SECONDS = 120;
 
 const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name as Tier, about }));
 
@@ -92,6 +92,7 @@ export const command = commandLine(
         "faultSeconds",
         "run",
         "listen",
+        "sessionSeconds",
       ]),
   )
   .optionsGroup("One run instead of a tier:")
@@ -131,6 +132,15 @@ export const command = commandLine(
     )
       .argParser(parseListen)
       .conflicts(NOT_WITH_PROGRAMS),
+  )
+  .addOption(
+    new Option(
+      "--session-seconds <n>",
+      "the longest session timeout that the servers grant your program, whatever it asks for " +
+        `(default: ${SESSION_SECONDS})`,
+    )
+      .argParser(integer(1, 3600))
+      .conflicts("connect"),
   )
   .optionsGroup("To test other servers, which this command configures and starts:")
   .addOption(SYSTEM_OPTIONS.peer)
@@ -174,13 +184,17 @@ export const command = commandLine(
  * @throws UsageError
  */
 export async function plansOf(options: OptionsOf<typeof command>): Promise<readonly RunPlan[]> {
-  const { seed = anySeed(), load, faultSeconds, run, listen } = options;
+  const { seed = anySeed(), load, faultSeconds, run, listen, sessionSeconds } = options;
+  const hasProgram = run !== undefined || listen !== undefined;
+  if (sessionSeconds !== undefined && !hasProgram) {
+    throw new UsageError("--session-seconds needs --run or --listen.");
+  }
+
   const isDefault = (name: string) => command.getOptionValueSource(name) !== "cli";
   const given = await givenOf(options);
   const subject = { seed, load, system: given ?? systemOf(options) };
   if (given === null && SINGLE_RUN.every(isDefault)) return tierPlans(options.tier, subject);
 
-  const hasProgram = run !== undefined || listen !== undefined;
   let { nemesis: nemeses, seconds } = options;
 
   // Somebody's own ensemble gets faults only if they are asked for.
@@ -204,7 +218,7 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
     seconds,
     faultSeconds,
     workloads: hasProgram ? [] : options.workload,
-    program: hasProgram ? { command: run ?? null, listen } : undefined,
+    program: hasProgram ? { command: run ?? null, listen, sessionSeconds } : undefined,
     nemeses,
   });
 

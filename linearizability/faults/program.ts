@@ -31,17 +31,28 @@ export interface ProgramPlan {
 
   /** The address of the first proxy. By default, the proxies take free ports on loopback. */
   readonly listen: ServerAddress | undefined;
+
+  /** The longest session timeout that the servers grant; default: SESSION_SECONDS. */
+  readonly sessionSeconds: number | undefined;
 }
 
-/** The servers offer all that a program may ask for, and grant ZooKeeper's usual timeouts. */
-export const PROGRAM_SETTINGS: Settings = {
-  maxSessionTimeout: "40000",
-  extendedTypesEnabled: "true",
-  "zoetrope.keeperExtensions": "true",
+/**
+ * The shortest timeout that ZooKeeper grants by default. With those of up to a minute that client
+ * libraries ask for, a single expiry would take most of a run.
+ */
+export const SESSION_SECONDS = 4;
 
-  // With the default of a minute, a run would hardly see a container being removed.
-  "znode.container.checkIntervalMs": "1000",
-};
+/** The servers offer all that a program may ask for. */
+export function settingsFor({ sessionSeconds = SESSION_SECONDS }: ProgramPlan): Settings {
+  return {
+    maxSessionTimeout: String(sessionSeconds * 1000),
+    extendedTypesEnabled: "true",
+    "zoetrope.keeperExtensions": "true",
+
+    // With the default of a minute, a run would hardly see a container being removed.
+    "znode.container.checkIntervalMs": "1000",
+  };
+}
 
 /** How long the program may take to end after SIGTERM. */
 const TERM_GRACE_MS = 10_000;
@@ -85,6 +96,7 @@ export class ProgramLoad implements Workload, Disposable {
   /** The program leads a group of processes with this id, so that signals reach all of them. */
   #pid: number | undefined;
   #ending: string | null = null;
+  #endedAtUs: number | undefined;
   #failure: Program["failure"];
 
   constructor(options: ProgramLoadOptions) {
@@ -100,6 +112,8 @@ export class ProgramLoad implements Workload, Disposable {
       ending: this.#ending,
       problem: this.#problem(),
       procs: this.#recorder.procs,
+      hasOutlivedSessions: this.faults.hasExpiredAll,
+      ...(this.#endedAtUs !== undefined && { endedAt: this.#endedAtUs }),
       ...(this.#failure && { failure: this.#failure }),
     };
   }
@@ -202,7 +216,8 @@ export class ProgramLoad implements Workload, Disposable {
     });
     await waitWhile(() => exit === null && context.running, Number.POSITIVE_INFINITY);
 
-    const endedAtUs = recorder.now();
+    this.#endedAtUs = recorder.now();
+    this.faults.spareAnswers();
     const wasStopped = exit === null;
     if (wasStopped) say("the run is over, so the program gets SIGTERM");
     this.#signal("SIGTERM");
@@ -215,7 +230,7 @@ export class ProgramLoad implements Workload, Disposable {
 
     this.#ending = wasStopped ? `${exit}, when the run stopped it` : exit;
     const harmless = ["exit code 0", ...(wasStopped ? ENDINGS_BY_THE_RUN : [])];
-    if (!harmless.includes(`${exit}`)) this.#failure = { t: endedAtUs, output };
+    if (!harmless.includes(`${exit}`)) this.#failure = { output };
   }
 
   /** Sends a signal to all processes of the program. Returns whether it has any. */

@@ -27,13 +27,12 @@ import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
-import { isForProgram, PROGRAM_NEMESES, PROGRAM_ORDER } from "../nemeses/program.ts";
-import type { ProgramFaults } from "../recording/program-faults.ts";
+import { isForProgram, loseAnswers, PROGRAM_NEMESES, PROGRAM_REST_MS } from "../nemeses/program.ts";
 import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
-import { PROGRAM_SETTINGS, ProgramLoad } from "./program.ts";
+import { ProgramLoad, settingsFor } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
 import { faultsIn, floorsOnBusyMachine, quietMsOf, type RunPlan } from "./tiers.ts";
 
@@ -47,9 +46,6 @@ const MIN_PER_SECOND = 420;
 const SESSION_MS = 3000;
 
 const FLUSH_MS = 100;
-
-/** After a fault for a program, no server has to recover, so the pause is short. */
-const PROGRAM_REST_MS = 2000;
 
 export interface RunOptions {
   readonly plan: RunPlan;
@@ -128,7 +124,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   );
   const settings: Settings = Object.assign(
     {},
-    plan.program && PROGRAM_SETTINGS,
+    plan.program && settingsFor(plan.program),
     ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
 
@@ -203,8 +199,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
       minPerSecond: given ? 0 : MIN_PER_SECOND * plan.load,
       sessionMs: SESSION_MS,
       faults: async (context) => {
-        await program?.begun(context, plan.seconds * 1000);
-        const setup = { cluster, recorder, random, nemeses, program: program?.faults };
+        const setup = { cluster, recorder, random, nemeses, program };
         const faults = injectFaults(options, setup, context);
         const floors = await floorsAfter(faults, cluster, options);
         writeJsonFile(RunManifest, manifestFile, { ...planned, floors });
@@ -298,7 +293,7 @@ interface FaultSetup {
   readonly recorder: Recorder;
   readonly random: Random;
   readonly nemeses: readonly Nemesis[];
-  readonly program?: ProgramFaults | undefined;
+  readonly program?: ProgramLoad | undefined;
 }
 
 /** Lets the nemeses inject their faults, and returns when the time of the load phase is over. */
@@ -307,7 +302,6 @@ async function injectFaults(
   { cluster, recorder, random, nemeses, program }: FaultSetup,
   workloadContext: WorkloadContext,
 ): Promise<void> {
-  const untilMs = performance.now() + plan.seconds * 1000;
   const given = cluster instanceof GivenEnsemble ? cluster : null;
   const signal = given
     ? AbortSignal.any([workloadContext.signal, given.halted])
@@ -324,7 +318,7 @@ async function injectFaults(
         workloadContext,
         recorder,
         random,
-        program,
+        program: program?.faults,
         nemesis,
         signal,
         say,
@@ -340,8 +334,15 @@ async function injectFaults(
     say,
   };
 
-  await injector.rest(quietMsOf(plan));
+  // A program registers and creates its parents at once, so this fault must be there before it.
   const { holdMs, restMs } = plan;
+  const opening = nemeses.includes(loseAnswers) && tryToInject(injector, loseAnswers, holdMs);
+  await program?.begun(workloadContext, plan.seconds * 1000);
+
+  const untilMs = performance.now() + plan.seconds * 1000;
+  await opening;
+  await injector.rest(quietMsOf(plan));
+
   if (plan.nemeses.includes(EVERYTHING)) {
     await injectInParallel(nemeses, injector, {
       forMs: untilMs - performance.now(),
@@ -349,23 +350,39 @@ async function injectFaults(
       restMs: restMs / 3,
     });
   } else {
-    // A program may end soon, so it meets its own faults first.
-    const forProgram = PROGRAM_ORDER.filter((nemesis) => nemeses.includes(nemesis));
-    const forServers = nemeses.filter((nemesis) => !forProgram.includes(nemesis));
-    const order = [...forProgram, ...random.shuffled(forServers)];
+    await injectInTurns(nemeses, injector, plan, untilMs);
+  }
 
-    // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
-    const minTurns = Math.min(order.length, faultsIn(plan));
-    for (let turn = 0; order.length > 0 && !injector.over; turn++) {
-      if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) break;
+  await injector.rest(Math.max(0, untilMs - performance.now()));
+}
 
-      const nemesis = order[turn % order.length]!;
+/** Injects one fault after the other, until the next one would last beyond `untilMs`. */
+async function injectInTurns(
+  nemeses: readonly Nemesis[],
+  injector: Injector,
+  plan: RunPlan,
+  untilMs: number,
+): Promise<void> {
+  const { holdMs, restMs } = plan;
+
+  // A program may end soon, so it meets its own faults first. They share one turn, so that a run
+  // does not end with an expiry.
+  const forProgram = nemeses.filter(({ name }) => isForProgram(name));
+  const forServers = injector.random.shuffled(nemeses.filter(({ name }) => !isForProgram(name)));
+  const turns = forServers.map((nemesis) => [nemesis]);
+  if (forProgram.length > 0) turns.unshift(forProgram);
+
+  // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
+  const minTurns = Math.min(turns.length, faultsIn(plan));
+  for (let turn = 0; turns.length > 0; turn++) {
+    if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) return;
+
+    for (const nemesis of turns[turn % turns.length]!) {
+      if (injector.over) return;
       await tryToInject(injector, nemesis, holdMs);
       await injector.rest(forProgram.includes(nemesis) ? PROGRAM_REST_MS : restMs);
     }
   }
-
-  await injector.rest(Math.max(0, untilMs - performance.now()));
 }
 
 function askedNemeses({ nemeses, program }: RunPlan): Nemesis[] {

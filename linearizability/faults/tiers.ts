@@ -168,6 +168,7 @@ export function planRun(asked: Asked): RunPlan {
     servers: system.kind === "given" ? undefined : servers,
     run: program?.command ?? undefined,
     listen: program?.listen && formatAddress(program.listen),
+    "session-seconds": program?.sessionSeconds,
     seconds: seconds === ENDLESS_SECONDS ? undefined : seconds,
     workload: program ? undefined : workload,
     nemesis,

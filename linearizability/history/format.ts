@@ -147,8 +147,14 @@ const Program = S.Struct({
   /** How it has ended, as a part of a sentence: "exit code 0". null if that is not known. */
   ending: S.NullOr(S.String),
 
-  /** Only if it has failed: when it ended, in µs, and the last lines that it has printed. */
-  failure: optional(S.Struct({ t: S.Number, output: Strings })),
+  /** When it ended, or was told to, in µs. Absent if that is not known. */
+  endedAt: optional(S.Number),
+
+  /** Only if it has failed: the last lines that it has printed. */
+  failure: optional(S.Struct({ output: Strings })),
+
+  /** Whether it was still running when the nemesis expire-session had expired all its sessions. */
+  hasOutlivedSessions: optional(S.Boolean),
 
   /** A sentence about why it could not be recorded; null if it could. */
   problem: S.NullOr(S.String),

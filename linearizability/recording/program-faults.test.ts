@@ -1,16 +1,51 @@
 import { expect, test } from "vitest";
 import { ProgramFaults } from "./program-faults.ts";
 
+function creating(faults: ProgramFaults, mode: "ephemeral" | "persistent") {
+  return (path: string) => faults.losesAnswerTo({ op: "create", args: { path, data: null, mode } });
+}
+
 test("each kind of write loses one answer, even if it is repeated only after the fault", () => {
   const faults = new ProgramFaults();
-  const loses = (path: string) =>
-    faults.losesAnswerTo({ op: "create", args: { path, data: null, mode: "ephemeral" } });
+  const loses = creating(faults, "persistent");
   expect(loses("/members/1")).toBe(false);
 
-  const heal = faults.loseAnswers();
+  faults.loseAnswers();
   expect(["/jobs/1", "/jobs/2"].map(loses)).toEqual([true, false]);
 
-  heal();
+  faults.spareNewKinds();
   expect(["/members/2", "/members/2"].map(loses)).toEqual([true, false]);
   expect(["/jobs/3", "/done"].map(loses)).toEqual([false, false]);
+});
+
+test("a registration loses its answer at the start, and again after the first expiry", () => {
+  const faults = new ProgramFaults();
+  const loses = creating(faults, "ephemeral");
+
+  faults.loseAnswers();
+  expect(["/members/1", "/members/1"].map(loses)).toEqual([true, false]);
+
+  faults.spareNewKinds();
+  expect(["/members/1", "/members/1"].map(loses)).toEqual([true, false]);
+});
+
+test("three retries are enough to create a node with any number of parents", () => {
+  const faults = new ProgramFaults();
+  faults.loseAnswers();
+
+  const parents = ["/a", "/a/b", "/a/b/c", "/a/b/c/d"];
+  expect(parents.filter(creating(faults, "persistent"))).toEqual(["/a", "/a/b"]);
+  expect(creating(faults, "ephemeral")("/a/b/c/d/me")).toBe(true);
+});
+
+test("a session counts while it reconnects, but not after its close", () => {
+  const faults = new ProgramFaults();
+  const connection = { session: "0x1", timeoutMs: 3_600_000, reset: () => {} };
+
+  faults.connected(connection);
+  faults.disconnected(connection);
+  expect(faults.sessions()).toMatchObject([{ session: "0x1" }]);
+
+  faults.answered("0x1", { op: "closeSession", args: {} }, {});
+  expect(faults.sessions()).toEqual([]);
 });

@@ -6,15 +6,18 @@
 import type { KeeperOperation, Operation, SubResult } from "../history/format.ts";
 import { isWrite, Op } from "../history/operations.ts";
 
-/** An open connection of the program that has a session. */
-export interface LiveConnection {
+export interface ProgramSession {
   readonly session: string;
   readonly timeoutMs: number;
+}
+
+/** An open connection of the program that has a session. */
+export interface LiveConnection extends ProgramSession {
   reset(): void;
 }
 
 /** A session to cut off. */
-export interface Victim extends LiveConnection {
+interface Victim extends ProgramSession {
   /** The ephemeral node for which it was chosen; null if no session has one. */
   readonly owns: string | null;
 }
@@ -26,51 +29,125 @@ interface Ephemeral {
   isContended: boolean;
 }
 
+/**
+ * A library creates a node and its missing parents in one call, which it usually retries three
+ * times. So only this many parents of a node lose their answers.
+ */
+const MAX_LOST_PARENTS = 2;
+
 export class ProgramFaults {
   readonly connections = new Set<LiveConnection>();
 
+  /** Whether the program has opened a session yet. */
+  hasBegun = false;
+
+  /** Set by the nemesis expire-session, when it is through all sessions. */
+  hasExpiredAll = false;
+
+  /** By id: the sessions that were not closed, and until when each can outlast its connection. */
+  readonly #sessions = new Map<string, ProgramSession & { untilMs: number }>();
+
   /** The sessions whose handshakes the proxies refuse. */
-  readonly #cutOff = new Set<string>();
+  #cutOff = new Set<string>();
 
   /** By path, oldest first. */
   readonly #ephemerals = new Map<string, Ephemeral>();
 
-  /** The kinds of writes that the program has made, and whether the next one loses its answer. */
+  /** The kinds of requests that the program has made, and whether the next one loses its answer. */
   readonly #losesNext = new Map<string, boolean>();
   #losesNewKinds = false;
+  #lostAnswerAtMs = Number.NEGATIVE_INFINITY;
+  readonly #lostParents = new Set<string>();
+
+  // ---- lost answers
 
   /**
-   * The next successful write of each kind loses its answer. So each of a program's writes is
-   * tried, and its retry gets through.
-   * @returns a function that spares new kinds again. The known ones keep their turn, because some
-   *     writes, such as a registration, are repeated only after an expiry.
+   * The next successful write of each kind loses its answer, and so does the next read that sets a
+   * watch. So each of them is tried, and its retry gets through.
    */
-  loseAnswers(): () => void {
+  loseAnswers(): void {
     for (const kind of this.#losesNext.keys()) this.#losesNext.set(kind, true);
     this.#losesNewKinds = true;
-    return () => {
-      this.#losesNewKinds = false;
-    };
+    this.#lostParents.clear();
+  }
+
+  /** The known kinds keep their turn, however late they come again. */
+  spareNewKinds(): void {
+    this.#losesNewKinds = false;
+
+    // An expiry clears away what a lost registration has left, perhaps before the program notices.
+    // So the registration after the expiry is tried too.
+    if (this.hasExpiredAll) return;
+    for (const kind of this.#losesNext.keys()) {
+      if (kind.includes("create ephemeral")) this.#losesNext.set(kind, true);
+    }
+  }
+
+  /** No more answers are lost, so that the program can make its last checks. */
+  spareAnswers(): void {
+    this.#losesNewKinds = false;
+    this.#losesNext.clear();
+  }
+
+  get msSinceLostAnswer(): number {
+    return performance.now() - this.#lostAnswerAtMs;
   }
 
   /** Whether the answer to this operation, which has succeeded, must not reach the program. */
   losesAnswerTo(operation: Operation): boolean {
     const changesTree = isWrite(Op[operation.op]) && operation.op !== "closeSession";
-    if (!changesTree) return false;
+    const setsWatch = "watch" in operation.args && operation.args.watch;
+    if (!changesTree && !setsWatch) return false;
 
     const kind = partsOf(operation).map(kindOf).join();
     const loses = this.#losesNext.get(kind) ?? this.#losesNewKinds;
     this.#losesNext.set(kind, false);
-    return loses;
+    if (!loses) return false;
+
+    const parent = parentCreatedBy(operation);
+    if (parent !== null) {
+      const above = [...this.#lostParents].filter((path) => parent.startsWith(`${path}/`));
+      if (above.length >= MAX_LOST_PARENTS) return false;
+      this.#lostParents.add(parent);
+    }
+
+    this.#lostAnswerAtMs = performance.now();
+    return true;
   }
 
-  /** Ends the session's connections, and refuses new ones. Returns a function that ends this. */
-  cutOff(session: string): () => void {
-    this.#cutOff.add(session);
+  // ---- sessions
+
+  connected(connection: LiveConnection): void {
+    const { session, timeoutMs } = connection;
+    this.hasBegun = true;
+    this.connections.add(connection);
+    this.#sessions.set(session, { session, timeoutMs, untilMs: 0 });
+
+    // Its handshake was on the way when the session was cut off.
+    if (this.isCutOff(session)) queueMicrotask(() => connection.reset());
+  }
+
+  disconnected(connection: LiveConnection): void {
+    this.connections.delete(connection);
+
+    const known = this.#sessions.get(connection.session);
+    if (known !== undefined) known.untilMs = performance.now() + known.timeoutMs;
+  }
+
+  /** The program's sessions, including those that are just between two connections. */
+  sessions(): ProgramSession[] {
+    const connected = new Set([...this.connections].map(({ session }) => session));
+    return [...this.#sessions.values()].filter(
+      ({ session, untilMs }) => connected.has(session) || untilMs > performance.now(),
+    );
+  }
+
+  /** Ends the connections of these sessions, and refuses their new ones until the next call. */
+  cutOff(sessions: readonly ProgramSession[]): void {
+    this.#cutOff = new Set(sessions.map(({ session }) => session));
     for (const connection of this.connections) {
-      if (connection.session === session) connection.reset();
+      if (this.isCutOff(connection.session)) connection.reset();
     }
-    return () => void this.#cutOff.delete(session);
   }
 
   isCutOff(session: string): boolean {
@@ -82,7 +159,7 @@ export class ProgramFaults {
    * the oldest ephemeral node among those for which sessions compete.
    */
   victim(): Victim | null {
-    const bySession = new Map([...this.connections].map((live) => [live.session, live]));
+    const bySession = new Map(this.sessions().map((live) => [live.session, live]));
     const owned = [...this.#ephemerals].filter(([, { session }]) => bySession.has(session));
 
     const [path, node] = owned.find(([, { isContended }]) => isContended) ?? owned[0] ?? [];
@@ -90,8 +167,10 @@ export class ProgramFaults {
     return connection === undefined ? null : { ...connection, owns: path ?? null };
   }
 
-  /** Follows the ephemeral nodes. `result` is null if the operation has failed. */
+  /** Follows sessions and ephemeral nodes. `result` is null if the operation has failed. */
   answered(session: string, operation: Operation, result: object | null): void {
+    if (operation.op === "closeSession") this.#sessions.delete(session);
+
     const { results = [result] } = (result ?? {}) as { results?: readonly (SubResult | null)[] };
 
     for (const [at, { op, args }] of partsOf(operation).entries()) {
@@ -108,6 +187,12 @@ export class ProgramFaults {
       }
     }
   }
+}
+
+/** The path of a create that looks like that of a parent: a lasting node without data. */
+function parentCreatedBy({ op, args }: Operation): string | null {
+  if (op !== "create" || args.data) return null;
+  return args.mode === "persistent" || args.mode === "container" ? args.path : null;
 }
 
 function partsOf(operation: Operation): readonly (Operation | KeeperOperation)[] {

@@ -56,7 +56,7 @@ export class ProgramRecorder {
       granted: (client, timeoutMs) => {
         this.#clients.set(client.session, client);
         live = { session: client.session, timeoutMs, reset: refuse };
-        faults.connections.add(live);
+        faults.connected(live);
       },
       answering: (operation, result) => {
         faults.answered(live!.session, operation, result);
@@ -77,7 +77,7 @@ export class ProgramRecorder {
       },
       received: (chunk) => tap.received(chunk),
       ended: () => {
-        if (live !== undefined) faults.connections.delete(live);
+        if (live !== undefined) faults.disconnected(live);
         tap.ended();
       },
     };

@@ -60,7 +60,11 @@ describe.skipIf(!isInstalled)(
     });
 
     test("get only legal answers under faults, with the servers' logs and without", async () => {
-      const schedule = ["--nemesis=kill-leader,partition-clients", "--fault-seconds=3"];
+      const schedule = [
+        "--nemesis=kill-leader,partition-clients",
+        "--fault-seconds=3",
+        "--session-seconds=40",
+      ];
       const { all } = await faults("sound", `--run=${programs("a")}`, "--seconds=23", ...schedule);
       for (const name of ["kazoo", "Curator", "ClickHouse"]) {
         expect(all).toContain(`program: ${name} is at work`);
@@ -176,6 +180,43 @@ test("the guide's naive lock breaks under the default faults, and the corrected 
   expect(naive).toMatch(/no answer to create \/lock.*which took effect.*The program FAILED/s);
   expect(correct).toMatch(/expired sessions +[1-9].*only legal answers.\nThe program passed/s);
 });
+
+test("a program that ends before its sessions were expired has not passed", async () => {
+  await faults("short", `--run=${CLI} ls /`, "--servers=1");
+
+  const { stdout, exitCode } = await check("short");
+  expect(stdout).toContain("CANNOT TELL how the program did. It ended before the run had expired");
+  expect(exitCode).toBe(2);
+});
+
+describe.skipIf(kazooPython === null)(
+  `typical bugs${unless(kazooPython !== null, "kazoo")}`,
+  () => {
+    const outcomeOf = async (name: string, variant: string, ...args: string[]) => {
+      const program = `--run=${kazooPython} ${source("typical_bugs.py")} ${name} ${variant}`;
+      await faults(`${name}-${variant}`, program, "--servers=1", ...args);
+      return (await check(`${name}-${variant}`)).stdout;
+    };
+
+    // Most of a run is waiting, so they run side by side.
+    test.concurrent.for([
+      ["parents", "Somebody else has created /app."],
+      ["cache", "The cache has not changed"],
+      ["lock", "The holder of the lock has not changed"],
+    ] as const)(
+      "%s fails with its bug, and passes without it",
+      async ([name, complaint], { expect }) => {
+        const [buggy, correct] = await Promise.all([
+          outcomeOf(name, "buggy"),
+          outcomeOf(name, "correct", "--seconds=30"),
+        ]);
+
+        expect(buggy).toContain(complaint);
+        expect(correct).toContain("The program passed");
+      },
+    );
+  },
+);
 
 test("a program that never connects gets the verdict unknown, and advice", async () => {
   await faults("idle", "--run=true", "--servers=1");

@@ -3,7 +3,7 @@
  * writes whose outcome it never learnt. None of this is a violation. It tells the program's author
  * which hard cases the run has put to the program.
  */
-import { range, rollup } from "d3-array";
+import { range, rollup, sort } from "d3-array";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { Program } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
@@ -16,7 +16,7 @@ import { faultPeriodsOf } from "./fault-free-periods.ts";
 import { countsAsWork } from "./figures.ts";
 
 interface Incident {
-  readonly kind: "disconnection" | "expired session" | "unanswered write";
+  readonly kind: "disconnection" | "expired session" | "unanswered write" | "unanswered watch";
 
   /** In µs since the start of the run. */
   readonly t: number;
@@ -36,10 +36,17 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
   readonly sessions: number;
   readonly operations: number;
 
+  /** When the program ended, and when its last write succeeded, in µs; 0 without such a write. */
+  readonly endedAt: number;
+  readonly lastWriteAt: number;
+
+  /** Whether that write came after the last fault of the run. */
+  readonly wasWritingAtEnd: boolean;
+
   /** The number of faults that began while the program was at work. */
   readonly faults: number;
 
-  /** The nemeses of the run that did not begin during that time, or found no write. */
+  /** The nemeses of the run that did not begin during that time, or could not do their work. */
   readonly missed: readonly string[];
 
   /** The faults that began during that time, each as a sentence. */
@@ -52,25 +59,27 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
 /** An incident this soon after a fault has ended is still put down to it. */
 const AFTERMATH_US = 2_000_000;
 
-/** This many incidents and faults before a program's failure are told. */
-const MAX_LAST_INCIDENTS = 6;
-const MAX_LAST_FAULTS = 3;
+/** At most this many incidents are told after each fault. */
+const MAX_INCIDENTS_PER_FAULT = 8;
 
 /** @param timeline the order that the replay has found; null if it has not run */
 export function experienceOf(
   history: History,
-  { procs, command, ending, failure }: Program,
+  { procs, command, ending, endedAt, failure, hasOutlivedSessions }: Program,
   timeline: Timeline | null,
   nemeses: readonly string[],
 ): Experience {
   const own = new Set(procs);
   const ops = range(history.operations.count).filter(countsAsWork(history.operations, { procs }));
   const lines = history.connections.filter(({ proc }) => own.has(proc));
-  const lastUs = Math.max(
-    failure?.t ?? 0,
-    lines.at(-1)?.t ?? 0,
-    history.operations.invoked[ops.at(-1)!] ?? 0,
+  const { op, outcome, invoked, completed } = history.operations;
+  const lastUs = endedAt ?? Math.max(lines.at(-1)?.t ?? 0, invoked[ops.at(-1)!] ?? 0);
+
+  const lastWrite = ops.findLast(
+    (i) => isWrite(op[i]!) && outcome[i] === Outcome.ok && invoked[i]! < lastUs,
   );
+  const lastWriteAt = lastWrite === undefined ? 0 : completed[lastWrite]!;
+  const healedAt = history.phases.find(({ phase }) => phase === "heal")?.t ?? lastUs;
 
   const periods = faultPeriodsOf(history);
   const faultsAt = (t: number): string[] =>
@@ -80,17 +89,22 @@ export function experienceOf(
     ...disconnections(lines, faultsAt),
     ...expiries(history, lines, timeline, lastUs),
     ...unknownWrites(history, ops, timeline),
+    ...unknownWatches(history, ops),
   ];
   const granted = lines.filter(({ state }) => state === "connected" || state === "readOnly");
   const met = periods.filter(({ from }) => from <= lastUs);
   const reached = new Set(["none", "everything", ...met.map(({ nemesis }) => nemesis)]);
-  if (!incidents.some(({ kind }) => kind === "unanswered write")) reached.delete("lose-answers");
+  if (!incidents.some(({ kind }) => kind.startsWith("unanswered"))) reached.delete("lose-answers");
+  if (!hasOutlivedSessions) reached.delete("expire-session");
 
   return {
     command,
     ending,
     procs,
     ...(failure && { failure }),
+    endedAt: lastUs,
+    lastWriteAt,
+    wasWritingAtEnd: lastWriteAt > healedAt,
     missed: nemeses.filter((name) => !reached.has(name)),
     met: met.map(({ from, nemesis, detail }) => ({
       t: from,
@@ -184,6 +198,18 @@ function unknownWrites(
     }));
 }
 
+function unknownWatches({ operations, endedAt }: History, ops: readonly number[]): Found[] {
+  const { watch, outcome, ended, sessions, session } = operations;
+  return ops
+    .filter((i) => watch[i] === 1 && outcome[i] === Outcome.info)
+    .map((i) => ({
+      kind: "unanswered watch",
+      t: ended[i] || endedAt,
+      session: sessions.text(sessions.ids[session[i]!]!),
+      detail: describeRequest(operations, i),
+    }));
+}
+
 /** The experience in a few rows, each with a label. */
 export function describeExperience(experience: Experience): [label: string, text: string][] {
   const { command, ending, sessions, operations, faults, incidents } = experience;
@@ -209,36 +235,86 @@ export function describeExperience(experience: Experience): [label: string, text
   return rows.flatMap(([label, text]) => (text === null ? [] : [[label, text]]));
 }
 
-/** How the program did by its own account, which is its exit code. */
-export function describeProgram({ ending, failure, missed, operations }: Experience): string {
-  if (failure !== undefined) return `The program FAILED with ${ending}.`;
-  if (ending === null) return "The program was started elsewhere, so its result is not known.";
-  if (operations === 0) return "The program sent no request, so the run has not tried it.";
-
-  const result = ending.startsWith("exit code 0")
-    ? "The program passed, with exit code 0."
-    : "The program ran until it was stopped. It reported no failure, but it may have been stuck.";
-  return missed.length === 0 ? result : `${result} It did not meet: ${missed.join(", ")}.`;
+export interface ProgramResult {
+  /** "undecided": the run cannot tell. "not judged": the program was started elsewhere. */
+  readonly result: "passed" | "failed" | "undecided" | "not judged";
+  readonly text: string;
 }
 
-/** What a program that has failed met last, oldest first: how long before its end, and what. */
-export function lastMoments({ failure, incidents, met }: Experience): [string, string][] {
-  if (failure === undefined) return [];
+/** How the program did by its own account, which is its exit code. */
+export function resultOfProgram(experience: Experience): ProgramResult {
+  const { ending, failure, missed } = experience;
+  if (failure !== undefined) {
+    return { result: "failed", text: `The program FAILED with ${ending}.` };
+  }
+  if (ending === null) {
+    const text = "The program was started elsewhere, so its result is not known.";
+    return { result: "not judged", text };
+  }
+
+  const doubt = doubtAbout(experience);
+  if (doubt !== null) {
+    return { result: "undecided", text: `The run CANNOT TELL how the program did. ${doubt}` };
+  }
+
+  const passed = ending.startsWith("exit code 0")
+    ? "The program passed, with exit code 0."
+    : "The program reported no failure, and was still writing when the run stopped it.";
+  const text = missed.length === 0 ? passed : `${passed} It did not meet: ${missed.join(", ")}.`;
+  return { result: "passed", text };
+}
+
+/** Why it means little that a program has not failed, and what to do; null if it has passed. */
+function doubtAbout(experience: Experience): string | null {
+  const { ending, missed, operations, endedAt, lastWriteAt, wasWritingAtEnd } = experience;
+  if (operations === 0) return "It sent no request.";
+
+  if (missed.includes("expire-session")) {
+    return (
+      "It ended before the run had expired all its sessions. Let it work until it gets SIGTERM, " +
+      "or choose other faults with --nemesis."
+    );
+  }
+  if (ending?.startsWith("exit code 0") || wasWritingAtEnd) return null;
+
+  const silence = lastWriteAt > 0 ? ` for ${((endedAt - lastWriteAt) / 1e6).toFixed(0)} s` : "";
+  return (
+    `When the run stopped it, it had written nothing${silence}, so it may have been stuck. ` +
+    "Let it check itself when it gets SIGTERM, and exit with code 0 if all is well."
+  );
+}
+
+/**
+ * Every fault that a program has met, each with its incidents: how long before the program's end,
+ * and what. An early fault may have done the harm. Empty if nothing needs an explanation.
+ */
+export function momentsOf(experience: Experience): [string, string][] {
+  const { failure, incidents, met, endedAt } = experience;
+  if (failure === undefined && resultOfProgram(experience).result !== "undecided") return [];
 
   // Disconnections are left out. They are many, and the program's own end causes some too.
-  const moments = incidents
-    .filter(({ t, kind }) => t <= failure.t && kind !== "disconnection")
-    .slice(-MAX_LAST_INCIDENTS)
-    .map((incident) => ({ t: incident.t, text: describeIncident(incident) }));
-  moments.push(...met.slice(-MAX_LAST_FAULTS));
-  if (moments.length === 0) return [["", "Nothing: it failed before the first fault."]];
+  const told = incidents.filter(({ t, kind }) => t <= endedAt && kind !== "disconnection");
+  const byFault = rollup(told, describeIncidents, ({ t }) => met.findLast((one) => one.t <= t));
+  const moments = [...met, ...[...byFault.values()].flat()];
+  if (moments.length === 0) return [["", "Nothing: it ended before the first fault."]];
 
   return moments
     .sort((a, b) => a.t - b.t)
-    .map(({ t, text }) => [`${((failure.t - t) / 1e6).toFixed(1)} s before`, text]);
+    .map(({ t, text }) => [`${((endedAt - t) / 1e6).toFixed(1)} s before`, text]);
+}
+
+/** The incidents of one fault. Of too many, the writes that took effect are kept first. */
+function describeIncidents(incidents: readonly Incident[]): Experience["met"] {
+  const moments = sort(incidents, ({ fate }) => fate !== "took effect")
+    .slice(0, MAX_INCIDENTS_PER_FAULT)
+    .map((incident) => ({ t: incident.t, text: `  ${describeIncident(incident)}` }));
+
+  const more = incidents.length - moments.length;
+  const text = `  The report lists ${counted(more, "more incident")} after this fault.`;
+  return more === 0 ? moments : [...moments, { t: incidents.at(-1)!.t, text }];
 }
 
 function describeIncident({ kind, session, detail, fate }: Incident): string {
   if (kind === "expired session") return `Session ${session} expired, and ${detail}.`;
-  return `Session ${session} got no answer to ${detail}, which ${fate}.`;
+  return `Session ${session} got no answer to ${detail}${fate ? `, which ${fate}` : ""}.`;
 }
