@@ -49,7 +49,7 @@ const PROJECTS = {
   slow: [
     "model-tests/**/*.test.ts",
     "linearizability/{checker/self-test,traces}/**/*.test.ts",
-    "linearizability/report/{excerpt,minimise}.test.ts",
+    "linearizability/report/{excerpt,headlines,minimise}.test.ts",
     "bench/comparison/compare.test.ts",
     "scripts/mutants/{changed,invariants}.test.ts",
     "src/client/recipes/lease.test.ts",

@@ -12,11 +12,12 @@ import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../src/cli/command-line.ts";
 import { FileFormatError, messageOf, OperatingError } from "../src/common/errors.ts";
 import type { Result } from "./checker/check-history.ts";
-import { checkRun, EXIT_CODES } from "./checker/check-run.ts";
+import { checkRun, EXIT_CODES, type Judgement } from "./checker/check-run.ts";
 import { checkForeign } from "./checker/foreign/check-foreign.ts";
 import { parseEdn } from "./checker/foreign/edn.ts";
 import { isScalar, type Scalar } from "./checker/foreign/events.ts";
 import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
+import { resultOfProgram } from "./checker/run/experience.ts";
 import { traceFilesOf } from "./checker/run/other-evidence.ts";
 import { measureSpeed } from "./checker/speed.ts";
 import { findingLinesOf, headOf, labelledLine, programResultOf } from "./checker/verdict/print.ts";
@@ -39,8 +40,8 @@ const command = commandLine(
 
   Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
   incomplete, that the run has failed, that too little happened in it, that a part of the history
-  could not be checked, or that the search took too long. 3: no violation was found, but the program
-  that was the load (npm run faults -- --run) has failed.`,
+  could not be checked, or that the search took too long. If the load was a program (npm run faults
+  -- --run), 2 can also mean that the run cannot tell how it did, and 3 means that it has failed.`,
 )
   .argument(
     "[runs...]",
@@ -174,18 +175,25 @@ async function judgeRun(
 
     const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
     const traceFiles = run.folder === null || !traces ? [] : traceFilesOf(run.folder, run.manifest);
-    const { page, narratives } = await tryWriteReport(judgement, reportFolder, traceFiles);
-    for (const line of findingLinesOf(judgement, narratives)) print(line);
+    const { page, narrative } = await tryWriteReport(judgement, reportFolder, traceFiles);
+    for (const line of findingLinesOf(judgement, narrative)) print(line);
 
     print(`report: ${page}`);
     print(`verdict: ${describeVerdict(judgement)}`);
     for (const line of programResultOf(judgement)) printLast(line);
 
-    const { verdict, experience } = judgement;
-    return verdict !== "violation" && experience?.failure ? "program failed" : verdict;
+    return outcomeOf(judgement);
   } catch (error) {
     return printUnreadable(error);
   }
+}
+
+function outcomeOf({ verdict, experience }: Judgement): Outcome {
+  if (verdict === "violation" || experience === null) return verdict;
+
+  const { result } = resultOfProgram(experience);
+  if (result === "failed") return "program failed";
+  return result === "undecided" ? "unknown" : verdict;
 }
 
 /** Returns a function that prints progress messages, once the check has taken long. */
@@ -207,7 +215,7 @@ async function tryWriteReport(...args: Parameters<typeof writeReport>): Promise<
   try {
     return await writeReport(...args);
   } catch (error) {
-    return { page: `not written: ${(error as Error).message}`, narratives: new Map() };
+    return { page: `not written: ${(error as Error).message}`, narrative: null };
   }
 }
 

@@ -13,11 +13,12 @@ import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.
 import { canUseLogs, checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { isDocumented } from "./findings/promises.ts";
 import type { Doubt } from "./findings/violation.ts";
-import { causesFirst, isRecordBroken } from "./findings/violation.ts";
+import { isRecordBroken } from "./findings/violation.ts";
 import { readServerLogs, type ServerLog } from "./replay/server-log.ts";
 import { type Experience, experienceOf } from "./run/experience.ts";
 import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
 import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";
+import { earliestFirst } from "./verdict/order.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
 export const EXIT_CODES: Readonly<Record<Result, number>> = { valid: 0, violation: 1, unknown: 2 };
@@ -120,7 +121,8 @@ export function checkRecorded(
 
   // A system that promises only what ZooKeeper documents does not fail for lacking Zoetrope's
   // stronger guarantees. Such violations are still listed, after the binding ones.
-  const found = causesFirst([...checked.violations, ...outsideHistory]);
+  const log = checked.replay?.log ?? null;
+  const found = earliestFirst([...checked.violations, ...outsideHistory], history, log);
   const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
   const violations = [...new Set([...binding, ...found])];
 

@@ -20,7 +20,7 @@ const Report = S.Struct({
   sentence: S.String,
   run: S.Struct({ system: S.String, workloads: S.Array(S.String), nemeses: S.Array(S.String) }),
   figures: S.Struct({ operations: S.Number }),
-  program: S.optional(S.NullOr(S.Struct({ failure: S.optional(S.Unknown) }))),
+  program: S.optional(S.NullOr(S.Struct({ result: S.String, text: S.String }))),
 });
 type Report = typeof Report.Type;
 
@@ -78,11 +78,14 @@ function rowOf(path: string, report: Report | null) {
   const cells = [
     <a href={`${encodeURIComponent(name)}/${REPORT_FOLDER}/${PAGE_FILE}`}>{name}</a>,
     ended,
-    program?.failure ? `The program FAILED. The servers: ${sentence}` : sentence,
+    program ? `${program.text} The servers: ${sentence}` : sentence,
     run.system,
     run.workloads.join(", "),
     run.nemeses.join(", "),
     formatCount(figures.operations),
   ];
-  return { cells, class: ROW_CLASSES[program?.failure ? "violation" : verdict] };
+
+  if (program?.result === "failed") return { cells, class: ROW_CLASSES.violation };
+  const isUndecided = verdict === "valid" && program?.result === "undecided";
+  return { cells, class: ROW_CLASSES[isUndecided ? "unknown" : verdict] };
 }

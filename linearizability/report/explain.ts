@@ -23,12 +23,8 @@ import { formatLatency, formatMoment } from "./numbers.ts";
 /** Longer requests are abbreviated in a narrative. */
 const MAX_REQUEST_LENGTH = 90;
 
-/**
- * The numbers of violations that are explained, and of examples tried for each. They are small
- * because shrinking one example can take seconds.
- */
+/** Only this many violations are explained, because shrinking one can take seconds. */
 const MAX_EXPLAINED = 4;
-const MAX_TRIED = 3;
 
 /**
  * A narrative names at most this many faults and changes of leader, within NEAR_US of the
@@ -59,7 +55,7 @@ type Note = WithLine<WatchEvent | Connection>;
 export interface Explanation {
   readonly group: ViolationGroup;
 
-  /** The group's first violation, or one of the same kind that is easier to show. */
+  /** The group's first violation. */
   readonly violation: Violation;
   readonly minimal: Minimal;
 
@@ -73,7 +69,7 @@ export interface Explanation {
   readonly narrative: readonly string[];
 }
 
-/** Explains the first groups of violations, causes first. */
+/** Explains the first groups of violations. */
 export function explain(judgement: Judgement): Explanation[] {
   // The search mostly repeats what the replay has said more precisely, so its violation is
   // explained only if it comes first.
@@ -88,12 +84,15 @@ export function explain(judgement: Judgement): Explanation[] {
 }
 
 function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation {
-  const { violation, minimal } = bestExample(judgement, group);
+  const { history, replay, manifest } = judgement;
+  const violation = group.first;
+  const only = replay === null ? "search" : undefined;
+  const minimal = minimise(history, violation, { ...manifest, only });
   const placed = orderOf(judgement, minimal, violation);
 
   // A sync belongs behind all that was answered before it, whatever its zxid says.
   const rankOf = ({ op, fits }: Placed) =>
-    fits ? Number(judgement.history.operations.op[op] === Op.sync) : 2;
+    fits ? Number(history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
 
   const explained = {
@@ -101,22 +100,9 @@ function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation
     violation,
     minimal,
     order,
-    notes: notesOf(judgement.history, violation, minimal),
+    notes: notesOf(history, violation, minimal),
   };
   return { ...explained, narrative: narrativeOf(judgement, explained) };
-}
-
-/** Of the first violations of this kind, the one with the shortest proof. */
-function bestExample(
-  { history, replay, manifest }: Judgement,
-  { first, alike }: ViolationGroup,
-): Pick<Explanation, "violation" | "minimal"> {
-  const options = { ...manifest, only: replay === null ? "search" : undefined } as const;
-  const sizeOf = ({ proof }: Minimal) => proof?.ops.length ?? Number.POSITIVE_INFINITY;
-  return [first, ...alike]
-    .slice(0, MAX_TRIED)
-    .map((violation) => ({ violation, minimal: minimise(history, violation, options) }))
-    .reduce((best, other) => (sizeOf(other.minimal) < sizeOf(best.minimal) ? other : best));
 }
 
 /** The lines that the violation speaks of, and the reconnections between its operations. */
@@ -300,7 +286,7 @@ function serverOf({ history, manifest, violations }: Judgement, violation: Viola
       `at ${moment}${again}${log}.`,
     ...(isAlone
       ? [
-          `The ${alike.length - 1} other answers that are wrong in this way ` +
+          `The next ${alike.length - 1} answers that are wrong in this way ` +
             "came from the same server.",
         ]
       : []),

@@ -26,8 +26,8 @@ export interface Report {
   /** The path of the page. */
   readonly page: string;
 
-  /** The text below the title of each explained group of violations, by its first violation. */
-  readonly narratives: ReadonlyMap<Violation, readonly string[]>;
+  /** The text below the title of the first violation; null if there is none. */
+  readonly narrative: readonly string[] | null;
 }
 
 /**
@@ -76,10 +76,10 @@ export async function writeReport(
   );
   writeFileSync(join(folder, NARRATIVE_FILE), `${narrativeOf(judgement, narratives).join("\n")}\n`);
 
-  return { page, narratives };
+  return { page, narrative: explanation && narratives.get(explanation.violation)! };
 }
 
-/** An explanation without its title, followed by what is folded below it and where to look next. */
+/** An explanation without its title, followed by where to look next. */
 function textOf(
   judgement: Judgement,
   { narrative, violation, group }: Explanation,
@@ -92,7 +92,6 @@ function textOf(
   return [
     ...narrative.slice(1),
     ...locateInHistory(judgement, violation),
-    ...describeFolds(judgement, group),
     ...(charts === null ? [] : [charts]),
     ...(isFirst && command !== "" ? [`Repeat the schedule: ${command}`] : []),
     ...(alone === null ? [] : [`Judge these operations alone: ${alone}`]),
@@ -112,7 +111,10 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
 }
 
 /** The lines of `narrative.txt`. */
-function narrativeOf(judgement: Judgement, narratives: Report["narratives"]): readonly string[] {
+function narrativeOf(
+  judgement: Judgement,
+  narratives: ReadonlyMap<Violation, readonly string[]>,
+): readonly string[] {
   const { doubts, figures, manifest, violations } = judgement;
   const broken = doubts.find(isRecordBroken);
   if (violations.length > 0) {
@@ -126,7 +128,8 @@ function narrativeOf(judgement: Judgement, narratives: Report["narratives"]): re
     const sections = foldViolations(judgement).flatMap((group, at) => [
       ...(at > 0 ? [""] : []),
       `${titleOf(group.first)}.`,
-      ...(narratives.get(group.first) ?? describeBriefly(judgement, group)),
+      ...(narratives.get(group.first) ?? describeBriefly(judgement, group.first)),
+      ...describeFolds(judgement, group),
     ]);
     return [...first, ...sections];
   }

@@ -110,13 +110,11 @@ export function minimise(
     .find((selection) => shows(excerpts.of(selection)));
   if (first === undefined) return { proof: null, ops: ascending(named) };
 
-  // The operations that the violation's message speaks of must stay. For a wrong write, the others
-  // that it names are merely the last ones before the culprit.
-  const required = target.rule === "4 replay" ? [culprit] : named;
+  // The operations that the violation's message speaks of must stay.
   const core = shrink(first.ops, {
     groups: [(i) => !isWrite(operations.op[i]!)],
     without: (kept, gone) => {
-      const ops = kept.filter((i) => !gone(i) || required.includes(i));
+      const ops = kept.filter((i) => !gone(i) || named.includes(i));
       return ops.length < kept.length && !isSpent() && shows(excerpts.of({ ...first, ops }))
         ? ops
         : kept;
@@ -143,24 +141,30 @@ export function minimise(
 const ascending = (ops: readonly number[]): number[] => [...new Set(ops)].sort((a, b) => a - b);
 
 /**
- * For an event that no watch explains: the last write of its znode, and what its client last did
+ * For an event that no watch explains: the write that caused it, and what its client last did
  * about watches there.
  */
 function beforeEvent(operations: Operations, event: History["events"][number]): number[] {
-  const { count, invokeLine, op, proc, watch } = operations;
+  const { count, invokeLine, op, path, proc, watch, zxid } = operations;
   const earlier = range(count).filter((i) => invokeLine[i]! < event.line);
-  const ofZnode = earlier.filter((i) => pathsOf(operations, i).includes(event.path));
+  const own = earlier.filter((i) => proc[i] === event.proc);
 
-  const isOwn = (i: number) => proc[i] === event.proc;
-  const isAboutWatch = (i: number) =>
-    watch[i] === 1 || op[i] === Op.addWatch || op[i] === Op.removeWatches;
-  const lastWatch = ofZnode.filter((i) => isOwn(i) && isAboutWatch(i)).slice(-1);
-  const restoring = earlier.filter(
-    (i) => isOwn(i) && op[i] === Op.setWatches && lastWatch.some((set) => set < i),
+  // A recursive watch may be on any ancestor.
+  const lasting = own.filter((i) => op[i] === Op.addWatch || op[i] === Op.removeWatches);
+  const aboutWatches = [
+    own.filter((i) => watch[i] === 1 && path[i] === event.path),
+    lasting.filter((i) => path[i] === event.path),
+    lasting.filter((i) => path[i] === "/" || event.path.startsWith(`${path[i]}/`)),
+  ].flatMap((requests) => requests.slice(-1));
+  const restoring = own.filter(
+    (i) => op[i] === Op.setWatches && aboutWatches.some((request) => request < i),
   );
-  const writes = ofZnode.filter((i) => isWrite(op[i]!));
 
-  return ascending([...lastWatch, ...restoring.slice(-1), ...writes.slice(-1)]);
+  const mayBeCause = (i: number) =>
+    event.zxid > 0 ? zxid[i] === event.zxid : pathsOf(operations, i).includes(event.path);
+  const causes = earlier.filter((i) => isWrite(op[i]!) && mayBeCause(i));
+
+  return ascending([...aboutWatches, ...restoring.slice(-1), ...causes.slice(-1)]);
 }
 
 /** For a violation without operations, as in a log: the operations just before and after it. */

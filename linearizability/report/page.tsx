@@ -14,7 +14,7 @@ import {
   MODEL_IN_WORDS,
   titleOf,
 } from "../checker/findings/promises.ts";
-import { describeProgram } from "../checker/run/experience.ts";
+import { resultOfProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
@@ -35,7 +35,7 @@ import {
   type Tile,
   Tiles,
 } from "./page-parts.tsx";
-import { ProgramFailure, ProgramSection } from "./program-section.tsx";
+import { ProgramHead, ProgramSection } from "./program-section.tsx";
 import type { ChartsOf } from "./replay-page.ts";
 import { drawingOf } from "./run-diagram.ts";
 
@@ -95,8 +95,12 @@ export function pageOf(
 
 function head(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf) {
   const { verdict, doubts, experience } = judgement;
-  if (verdict !== "violation" && experience?.failure) {
-    return <ProgramFailure experience={experience} servers={describeServers(judgement)} />;
+  const program = experience && resultOfProgram(experience);
+  const leadsWithProgram =
+    (program?.result === "failed" && verdict !== "violation") ||
+    (program?.result === "undecided" && verdict === "valid");
+  if (leadsWithProgram) {
+    return <ProgramHead experience={experience!} servers={describeServers(judgement)} />;
   }
 
   // If the record is incomplete, that is the result, and violations are listed below it.
@@ -126,7 +130,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   const lead = "There is an order of the operations that explains every answer.";
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
-      {experience && <p>{describeProgram(experience)}</p>}
+      {program && <p>{program.text}</p>}
       {leftOut !== null && <p>{leftOut}</p>}
     </Head>
   );

@@ -3,9 +3,9 @@
 import { Section, Table } from "../../harness/pages/document.tsx";
 import {
   describeExperience,
-  describeProgram,
   type Experience,
-  lastMoments,
+  momentsOf,
+  resultOfProgram,
 } from "../checker/run/experience.ts";
 import { formatCount, formatTime } from "./numbers.ts";
 import { Head } from "./page-parts.tsx";
@@ -14,24 +14,25 @@ import { Head } from "./page-parts.tsx";
 const MAX_INCIDENTS = 200;
 const MAX_DETAIL_LENGTH = 120;
 
-/** The top of the page if the program has failed. `servers` says how the servers did. */
-export function ProgramFailure({
-  experience,
-  servers,
-}: {
-  experience: Experience;
-  servers: string;
-}) {
+/** The top of the page if the program has not passed. `servers` says how the servers did. */
+export function ProgramHead({ experience, servers }: { experience: Experience; servers: string }) {
+  const { failure } = experience;
+  const { text } = resultOfProgram(experience);
+
   return (
     <>
-      <Head verdict="violation" title={describeProgram(experience)} lead={servers} />
-      <Section title="What the program met just before it failed">
-        <pre>
-          {lastMoments(experience).map(([when, what]) => `${when.padStart(14)}  ${what}\n`)}
-        </pre>
-      </Section>
-      <Section title="The program's last output" note="All of it is in program.log.">
-        <pre>{experience.failure?.output.join("\n")}</pre>
+      {failure ? (
+        <Head verdict="violation" title={text} lead={servers} />
+      ) : (
+        <Head verdict="unknown" title="No verdict on the program" lead={`${text} ${servers}`} />
+      )}
+      {failure && (
+        <Section title="The program's last output" note="All of it is in program.log.">
+          <pre>{failure.output.join("\n")}</pre>
+        </Section>
+      )}
+      <Section title="What the program met before it ended">
+        <pre>{momentsOf(experience).map(([when, what]) => `${when.padStart(14)}  ${what}\n`)}</pre>
       </Section>
     </>
   );

@@ -107,7 +107,7 @@ export function SmallDiagram({ lanes, bars: operations, events, moments }: Drawi
     xs.push(xs.at(-1)! + columns * (widths[lane]! + PADDING) + PADDING);
   }
 
-  const ys = spread(bars, rows.length);
+  const ys = spread(bars, events, rows);
   const width = xs.at(-1)! + 8;
   // Only operations without an answer extend beyond the last moment.
   const height = ys.at(bars.some(({ to }) => to === rows.length) ? -1 : -2)! + 14;
@@ -269,11 +269,24 @@ function stack(bars: readonly Bar[], lanes: number): number[] {
 }
 
 /** Vertical positions of the moments, with enough distance for the labels of all bars. */
-function spread(bars: readonly Bar[], rows: number): number[] {
-  const gaps = new Array<number>(rows + 1).fill(GAP);
-  for (const { from, to, labels } of [...bars].sort((a, b) => a.to - a.from - (b.to - b.from))) {
-    const has = gaps.slice(from, to).reduce((sum, gap) => sum + gap, 0);
+function spread(
+  bars: readonly Bar[],
+  events: readonly DrawnEvent[],
+  rows: readonly number[],
+): number[] {
+  // An event that arrives during an operation is written into its bar, below the labels.
+  const spans = bars.flatMap(({ lane, from, to, labels }) => {
     const needs = labels.length * LINE_HEIGHT + BAR_MARGIN;
+    const untilEvents = events
+      .filter((event) => event.lane === lane)
+      .map(({ at }) => ({ from, to: rows.indexOf(at), needs: needs + PADDING }))
+      .filter((span) => from < span.to && span.to < to);
+    return [{ from, to, needs }, ...untilEvents];
+  });
+
+  const gaps = new Array<number>(rows.length + 1).fill(GAP);
+  for (const { from, to, needs } of spans.sort((a, b) => a.to - a.from - (b.to - b.from))) {
+    const has = gaps.slice(from, to).reduce((sum, gap) => sum + gap, 0);
     if (has < needs) gaps[from]! += needs - has;
   }
 

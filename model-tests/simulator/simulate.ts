@@ -8,9 +8,9 @@
 import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
-import { causesFirst } from "../../linearizability/checker/findings/violation.ts";
 import { serverLogOf } from "../../linearizability/checker/replay/server-log.ts";
 import { logOf } from "../../linearizability/checker/self-test/txns.ts";
+import { earliestFirst } from "../../linearizability/checker/verdict/order.ts";
 import { runPhases } from "../../linearizability/faults/phases.ts";
 import { historyOf } from "../../linearizability/history/read-history.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";
@@ -553,9 +553,11 @@ class Simulation {
       localSessions: config.localSessionsEnabled,
       budgets: [SEARCH_BUDGET],
     };
-    const { violations, doubts } = checkHistory(historyOf(this.#recorder.take()), options);
+    const history = historyOf(this.#recorder.take());
+    const { violations, doubts, replay } = checkHistory(history, options);
 
-    for (const { property, anomaly, summary } of causesFirst(violations)) {
+    const sorted = earliestFirst(violations, history, replay?.log ?? null);
+    for (const { property, anomaly, summary } of sorted) {
       verdict.fail(property, `${anomaly}: ${summary}`);
     }
     for (const { reason, summary } of doubts) {

@@ -131,9 +131,9 @@ test.skipIf(referenceClassPath === null)(
     expect(exitCode, all).toBe(0);
     expect(all).not.toMatch(/^(FOUND|The run failed|This run is not conclusive)/m);
     // Apache's answers may be wrong on a busy machine, so the verdict is not required.
-    expect((await check("--under=command")).all).toMatch(
-      /atomic broadcast +[\d,]+ transactions +(holds|nothing found)/,
-    );
+    const { all: judged } = await check("--under=command");
+    expect(judged).toMatch(/and 3 server logs, in zxid order.*^verdict: /ms);
+    expect(judged).not.toMatch(/atomic broadcast .*(BROKEN|checked|not exercised)/);
 
     const repeat = openRun(newestRuns(join(folder, "command"))[0]!).manifest.command.replace(
       "npm run faults --",

@@ -130,7 +130,7 @@ class Narrator {
 
   /** How the missed write relates to the one that was seen. */
   #relation(missed: Effect, seen: Effect): string {
-    if (seen.path === missed.path) return ", and nothing has changed it back";
+    if (seen.path === missed.path) return ", and no later write explains this answer";
     if (seen.op === missed.op) return " in the same multi";
     if (this.#areOfOneClient(seen.op, missed.op)) return ` before ${seen.path}`;
     return ` before ${this.#client(seen.op)} changed ${seen.path}`;

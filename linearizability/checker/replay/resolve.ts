@@ -89,6 +89,7 @@ class Resolver {
 
     // Answered writes claim their txns first, since their zxids identify them exactly.
     const unmatched: number[] = [];
+    const misplaced: number[] = [];
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i];
       if (!isWrite(operations.op[i]!) || closesLocally(i)) {
@@ -104,7 +105,7 @@ class Resolver {
       ) {
         // Without a zxid, the request never left the client.
         if (operations.zxid[i]! > 0) {
-          this.#matchByZxid(i);
+          if (!this.#matchByZxid(i)) misplaced.push(i);
         } else {
           unmatched.push(i);
         }
@@ -117,6 +118,9 @@ class Resolver {
     const unclaimed = this.#unclaimed();
     const rows = this.#claimByCxid(unmatched, unclaimed);
     for (const i of unmatched) this.#matchUnordered(i, rows.get(i), believed);
+
+    const ownRows = this.#claimByCxid(misplaced, unclaimed);
+    for (const i of misplaced) this.#reportMisplaced(i, ownRows.get(i));
     this.#reportUnrequested(unclaimed);
 
     return {
@@ -140,48 +144,65 @@ class Resolver {
     this.#orderedAt[i] = zxid;
   }
 
-  /** Matches a write with the txn whose zxid is in its answer. */
-  #matchByZxid(i: number): void {
+  /** Matches a write with the txn whose zxid is in its answer. Returns whether that is its txn. */
+  #matchByZxid(i: number): boolean {
+    const { operations } = this.#history;
+    const { session, cxid } = this.#headers;
+    const zxid = operations.zxid[i]!;
+    const row = this.#log.find(zxid);
+
+    if (row >= 0) {
+      const hasItsCxid = operations.xid[i] === 0 || cxid[row] === operations.xid[i];
+      if (this.#op[row]! >= 0 || session[row] !== operations.session[i] || !hasItsCxid)
+        return false;
+      this.#op[row] = i;
+    } else if (!this.#log.isInGap(zxid)) {
+      return false;
+    }
+
+    this.#setFate(i, Fate.ordered, zxid);
+    return true;
+  }
+
+  /**
+   * Reports a write that is not in the log at the zxid of its answer.
+   * @param ownRow where its txn is instead, if anywhere
+   */
+  #reportMisplaced(i: number, ownRow: number | undefined): void {
     const { operations } = this.#history;
     const zxid = operations.zxid[i]!;
     const row = this.#log.find(zxid);
-    if (row < 0) {
-      if (this.#log.isInGap(zxid)) {
-        this.#setFate(i, Fate.ordered, zxid);
-      } else {
-        this.#reportLost(i, zxid);
-      }
+    const other = this.#op[row] ?? -1;
+
+    if (ownRow !== undefined) {
+      this.#op[ownRow] = i;
+      this.#setFate(i, Fate.resolved, this.#log.zxids[ownRow]!);
+    } else if (row < 0) {
+      this.#reportLost(i, zxid);
       return;
     }
 
-    const other = this.#op[row]!;
-    if (other >= 0) {
+    if (operations.zxid[other] === zxid) {
       this.#findings.add(duplicateZxid(this.#history, i, other, zxid));
       return;
     }
 
-    const { session, cxid } = this.#headers;
-    if (
-      session[row] !== operations.session[i] ||
-      (operations.xid[i] !== 0 && cxid[row] !== operations.xid[i])
-    ) {
-      this.#findings.add({
-        property: "C1 linearizable writes",
-        rule: "1 logs",
-        anomaly: "answered with another's zxid",
-        summary:
-          `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But in the servers' logs, ` +
-          "that transaction belongs to another request.",
-        actual: describeTxn(this.#log.txn(row)),
-        ops: [i],
-        line: operations.completeLine[i]!,
-        zxid,
-      });
-      return;
-    }
-
-    this.#op[row] = i;
-    this.#setFate(i, Fate.ordered, zxid);
+    const truth =
+      ownRow === undefined
+        ? "that transaction belongs to another request"
+        : `this request is transaction ${hex(this.#orderedAt[i]!)}`;
+    this.#findings.add({
+      property: "C1 linearizable writes",
+      rule: "1 logs",
+      anomaly: "answered with another's zxid",
+      summary:
+        `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But in the servers' logs, ` +
+        `${truth}.`,
+      ...(row >= 0 && { actual: describeTxn(this.#log.txn(row)) }),
+      ops: [i],
+      line: operations.completeLine[i]!,
+      zxid,
+    });
   }
 
   /** Reports an answered write whose txn is not in the merged log. */

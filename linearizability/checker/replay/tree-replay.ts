@@ -20,7 +20,7 @@ import {
   ZnodeTree,
 } from "../../../spec/models/znode-tree.ts";
 import { type Acl, formatZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
-import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
+import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode, opName, Perms } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { History } from "../../history/history.ts";
@@ -456,8 +456,10 @@ class Replay {
         outcome.stat !== undefined &&
         result.stat.version !== outcome.stat.version
       ) {
-        const expected = `version ${outcome.stat.version}`;
-        this.#reportWrongWrite(i, expected, `version ${result.stat.version}`, "C3");
+        const { keeperOps, ops = keeperOps! } = operations.extra[i]!;
+        const describe = (version: number) => `version ${version} of ${ops[at]!.args.path}`;
+        const expected = describe(outcome.stat.version);
+        this.#reportWrongWrite(i, expected, describe(result.stat.version), "C3");
         return;
       }
     }
@@ -497,7 +499,7 @@ class Replay {
       outcome.err !== null &&
       txn.body.err !== ErrorCode[outcome.err]
     ) {
-      difference = [outcome.err, `error ${txn.body.err}`];
+      difference = [outcome.err, errorName(txn.body.err)];
     }
 
     if (difference === null) return true;

@@ -6,13 +6,14 @@
  */
 
 import { range } from "d3-array";
-import type { ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { parentOf, type ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { MODES } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import { quote } from "../findings/describe.ts";
 import { capitalized, clientDid, clientsRequest, request, stateAt } from "../findings/phrases.ts";
 import type { Property, Violation } from "../findings/violation.ts";
+import { backgroundOf, type Subject } from "./background.ts";
 import { effectsOf } from "./effects.ts";
 import { type PathEvent, writesTo } from "./path-history.ts";
 import type { Timeline } from "./timeline.ts";
@@ -48,10 +49,16 @@ export function blameWrite(
   const [property, anomaly] =
     WRITE_FAULTS[hint === "C1" && (wrongVersion || wrongName) ? "C10" : hint];
 
-  const before = writesTo(path, history, timeline).filter(
-    (event) => event.zxid < zxid && event.op >= 0,
-  );
-  const write = capitalized(clientsRequest(operations, i));
+  const subject: Subject =
+    wrongName || expected.startsWith("/")
+      ? { path: parentOf(wrongName ? path : expected), aspect: "sequence" }
+      : subjectOfDifference(path, expected, actual);
+  const background = backgroundOf(history, timeline, i, subject);
+
+  // The name in the answer may be the very thing that is wrong.
+  const write = isNumbered
+    ? `Client ${operations.proc[i]}'s sequential create of ${path}`
+    : capitalized(clientsRequest(operations, i));
   const contradiction =
     hint === "Z1"
       ? `${write} is in the servers' logs with ${actual}. But it should be there with ${expected}.`
@@ -60,11 +67,11 @@ export function blameWrite(
   return {
     property,
     rule: "4 replay",
-    anomaly,
-    summary: contradiction + lastChange(history, path, before.at(-1)),
+    anomaly: hint === "C10" && !/^(version |\/)/.test(expected) ? "wrong Stat" : anomaly,
+    summary: contradiction + background.text,
     expected,
     actual,
-    ops: [i, ...before.slice(-2).map(({ op }) => op)],
+    ops: [i, ...background.ops],
     line: operations.completeLine[i]!,
     zxid,
     path,
@@ -74,26 +81,34 @@ export function blameWrite(
 /** A result as a verb. Error codes are in capitals, and a multi has one for each of its parts. */
 function outcome(result: string): string {
   if (result.startsWith("success")) return result.replace("success", "succeeded");
-  return /^[A-Z]{2}/.test(result) ? `failed with ${result}` : `resulted in ${result}`;
+  if (!/^[A-Z]{2}/.test(result)) return `resulted in ${result}`;
+
+  const codes = result.match(/[A-Z]{2,}/g)!;
+  const error = codes.find((code) => code !== "OK");
+  if (error === undefined) return "succeeded";
+  return codes.length > 1 ? `failed with ${error} (by part: ${result})` : `failed with ${result}`;
 }
 
-/** A further sentence, about the write on which the right answer depends. */
-function lastChange({ operations }: History, path: string, write: PathEvent | undefined): string {
-  if (write?.kind === "closeSession") return ` ${path} was ephemeral, and its session had ended.`;
-  if (write === undefined || write.op < 0) return "";
-
-  const version = operations.versionOf(write.op);
-  const isVersionKnown = operations.op[write.op] === Op.setData && version !== undefined;
-  const effect = isVersionKnown ? `, which made it version ${version}` : "";
-  return ` The last change of ${path} was ${clientsRequest(operations, write.op)}${effect}.`;
+/** Some errors and some fields of a Stat depend on the children of a znode. */
+function subjectOfDifference(path: string, ...results: string[]): Subject {
+  const dependsOnChildren = /^(NOTEMPTY|cversion|pzxid|numChildren)/;
+  const isOfChildren =
+    results.some((result) => dependsOnChildren.test(result)) && !results.includes("NONODE");
+  return { path, aspect: isOfChildren ? "children" : "znode" };
 }
 
-/** For a multi: the znode of the op that should have failed, otherwise of the first op. */
+/** For a multi: the znode of the first part with a wrong result, or else of its first part. */
 export function subjectOfWrite({ operations }: History, i: number, expected = ""): string {
-  const subs = operations.extra[i]!.ops ?? operations.extra[i]!.keeperOps;
-  if (subs === undefined) return operations.path[i]!;
-  const culprit = expected.split(", ").findIndex((code) => code !== "OK");
-  return (subs[culprit] ?? subs[0])?.args.path ?? "";
+  const { keeperOps, ops = keeperOps, results = [] } = operations.extra[i]!;
+  if (ops === undefined) return operations.path[i]!;
+
+  const codes = /^[A-Z]{2}/.test(expected) ? expected.split(", ") : [];
+  const hasWrongCode = (at: number) =>
+    at < codes.length && codes[at] !== (typeof results[at] === "string" ? results[at] : "OK");
+
+  const paths = ops.map(({ args }) => args.path);
+  const wrong = paths.find((path, at) => hasWrongCode(at) || expected.endsWith(` of ${path}`));
+  return wrong ?? paths[0] ?? "";
 }
 
 /** Describes a wrong answer to one of ClickHouse Keeper's reads, or to a read of a subtree. */
@@ -144,9 +159,8 @@ export function blameRead(
       ? classifyNodeRead(history, tree, i, writes, lastWrite)
       : classifyExistence(writes, lastWrite, tree.nodes.has(path));
 
-  const others = [lastWrite, evidence]
-    .filter((event) => event !== undefined && event.op >= 0)
-    .map((event) => event!.op);
+  const background = backgroundOf(history, timeline, i, subjectOfDifference(path, expected));
+  const others = [...background.ops, evidence?.op ?? -1].filter((op) => op >= 0);
 
   // If the value or the existence is wrong, the Stat would only distract.
   const truth = contradictedFact(history, tree, i);
@@ -161,7 +175,7 @@ export function blameRead(
     property,
     rule: "5 reads",
     anomaly,
-    summary: contradiction + lastChange(history, path, lastWrite),
+    summary: contradiction + background.text,
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],
@@ -238,6 +252,9 @@ function classifyNodeRead(
 ): Classification {
   const node = tree.nodes.get(operations.path[i]!);
   const found = operations.err[i] === "";
+  if (!found && operations.err[i] !== "NONODE") {
+    return { property: "C6 reads return only written values", anomaly: "wrong error" };
+  }
   if (node === undefined || !found) return classifyExistence(writes, lastWrite, node !== undefined);
 
   const row = operations.stat[i]!;
@@ -276,7 +293,11 @@ function classifyNodeRead(
     };
   }
 
-  // The read shows an older write than it should.
+  const showsOlderWrite = mzxid < node.mzxid && (data !== node.data || seen?.data === data);
+  if (!showsOlderWrite && (data === undefined || data === node.data)) {
+    return { property: "C10 versions and sequence numbers", anomaly: "wrong Stat", evidence: seen };
+  }
+
   return {
     property: "C5 durability",
     anomaly: "read misses a write",

@@ -111,6 +111,22 @@ export class Watch {
     return NEVER;
   }
 
+  /** Whether the event reports exactly the change that is due. */
+  isNext({ zxid, type, path }: WatchEvent): boolean {
+    const next = this.#changes[this.#next];
+    return next?.zxid === zxid && next.kind === type && next.path === path;
+  }
+
+  /** Whether the event fits any change that the watch has not reported, and not only the next. */
+  mayReport(event: WatchEvent): boolean {
+    const fits = ({ kind, path, zxid }: WatchedChange): boolean => {
+      if (path !== event.path) return false;
+      if (event.zxid >= 0) return zxid === event.zxid && kind === event.type;
+      return kind === event.type || stateEvent(this.kind, kind) === event.type;
+    };
+    return this.concerns(event) && this.#changes.slice(this.#next).some(fits);
+  }
+
   // ---- after a reconnection, when the client sets its watches again
 
   /** Called for a new connection of a client that has seen everything up to `relativeZxid`. */
@@ -134,10 +150,9 @@ export class Watch {
     }
   }
 
+  /** The change that is due, as a part of a sentence. There must be one. */
   describeNext(): string {
-    const next = this.#changes[this.#next];
-    if (next === undefined) return "nothing was changed";
-
+    const next = this.#changes[this.#next]!;
     const what = describeChange({ type: next.kind, path: next.path });
     return `${what} (transaction ${formatZxid(next.zxid as Zxid)})`;
   }

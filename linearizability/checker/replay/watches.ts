@@ -10,7 +10,7 @@
  * `i` is the index of an operation in the history.
  */
 
-import { range } from "d3-array";
+import { least, range, sort } from "d3-array";
 import type { Connection, WatchEvent } from "../../history/format.ts";
 import type { History, WithLine } from "../../history/history.ts";
 import { Op, Outcome } from "../../history/operations.ts";
@@ -28,6 +28,15 @@ const MAX_RECENT_EVENTS = 64;
 
 /** Its changes are not recorded, and neither are the reads that watch it. */
 const CONFIG_PATH = "/zookeeper/config";
+
+/** What a sentence calls each kind of watch, in front of its path. */
+const WATCH_NAMES: Readonly<Record<WatchKind, string>> = {
+  data: "watch on the data of",
+  exist: "watch on the missing node",
+  child: "watch on the children of",
+  persistent: "persistent watch on",
+  persistentRecursive: "recursive watch on",
+};
 
 const NEVER = Number.POSITIVE_INFINITY;
 
@@ -73,6 +82,9 @@ class Client {
   /** Watches whose event has not arrived although it is overdue. */
   readonly overdue: Watch[] = [];
 
+  /** Watches that it may have or not. Each can explain an event, but none is owed to it. */
+  readonly possible = new Set<Watch>();
+
   /** Whether all its watches were set again on this connection and no reply has arrived yet. */
   catchingUp = false;
 
@@ -100,6 +112,9 @@ class WatchCheck {
   readonly #findings: Findings;
   readonly #clients = new Map<number, Client>();
 
+  /** The overdue watches whose event never came. */
+  readonly #lost: Watch[] = [];
+
   /** The clients that no proxy has recorded, but a recorder inside them. */
   readonly #recordedWithin: ReadonlySet<number>;
 
@@ -123,11 +138,13 @@ class WatchCheck {
   run(): void {
     const { operations, events, connections } = this.#history;
 
-    // By line: the operation that has ended there, or the setWatches that has begun there; else -1.
+    // By line: the operation that has ended there, or whose request matters by itself; else -1.
     const ops = new Int32Array(this.#history.lines).fill(-1);
     for (const i of range(operations.count)) {
       if (operations.completeLine[i]! >= 0) ops[operations.completeLine[i]!] = i;
-      if (operations.op[i] === Op.setWatches) ops[operations.invokeLine[i]!] = i;
+      if (operations.op[i] === Op.setWatches || this.#hasTimedOut(i)) {
+        ops[operations.invokeLine[i]!] = i;
+      }
     }
 
     const clientLines = [...events, ...connections].sort((a, b) => a.line - b.line);
@@ -147,6 +164,10 @@ class WatchCheck {
     }
 
     for (const client of this.#clients.values()) this.#connectionOver(client);
+
+    // A loss is certain only at the end of its connection, but the earliest ones must be kept.
+    const lost = sort(this.#lost, (watch) => operations.completeLine[watch.overdueBy]);
+    for (const watch of lost) this.#reportLost(watch);
   }
 
   /** Returns the state of a client, after bringing it up to this session and connection. */
@@ -161,6 +182,7 @@ class WatchCheck {
     if (client.session !== session && session !== 0) {
       this.#connectionOver(client);
       client.watches.clear();
+      client.possible.clear();
       client.session = session;
       client.conn = conn;
       client.lastZxid = 0;
@@ -211,7 +233,12 @@ class WatchCheck {
 
   /** Events that are still overdue at the end of a connection were lost. */
   #connectionOver(client: Client): void {
-    for (const watch of client.overdue) this.#reportLost(watch);
+    for (const watch of client.overdue) {
+      this.#lost.push(watch);
+
+      // The client still waits, so it may rightly get the event on its next connection.
+      if (!watch.isPersistent) client.possible.add(watch);
+    }
     client.overdue.length = 0;
   }
 
@@ -270,6 +297,11 @@ class WatchCheck {
       return;
     }
 
+    if (isRequest && this.#hasTimedOut(i)) {
+      this.#onTimedOut(this.#client(proc[i]!, session[i]!, 0), i);
+      return;
+    }
+
     // A client that is recorded from within must set all its watches again, and no others.
     const hasLists = this.#history.operations.extra[i]!.restored?.watches !== undefined;
     const client =
@@ -284,6 +316,31 @@ class WatchCheck {
     if (showsReconnection && conn[i] === 0 && !client.hasConnectionLines) {
       this.#reconnected(client, 0, client.lastZxid);
     }
+  }
+
+  /** Whether a request that sets or removes a watch got no answer, but kept its connection. */
+  #hasTimedOut(i: number): boolean {
+    const { op, watch, outcome, err } = this.#history.operations;
+    const isAboutWatch = watch[i] === 1 || op[i] === Op.addWatch || op[i] === Op.removeWatches;
+    return isAboutWatch && outcome[i] === Outcome.info && err[i] !== "CONNECTIONLOSS";
+  }
+
+  /** Such a request may take effect at any time after it was sent, or never. */
+  #onTimedOut(client: Client, i: number): void {
+    const { op, path, extra } = this.#history.operations;
+    if (op[i] === Op.removeWatches) {
+      for (const watch of this.#remove(client, i)) client.possible.add(watch);
+      return;
+    }
+
+    const isList = op[i] === Op.getChildren || op[i] === Op.filteredList;
+    const kind = (extra[i]!.watches ?? (isList ? "child" : "data")) as WatchKind;
+    const changes = this.#changesFor(kind, path[i]!);
+    client.possible.add(new Watch(kind, path[i]!, i, changes, client.lastZxid));
+  }
+
+  #changesFor(kind: WatchKind, path: string): readonly WatchedChange[] {
+    return kind === "persistentRecursive" ? this.#changes.below(path) : this.#changes.of(path);
   }
 
   #onReply(i: number, line: number): void {
@@ -338,7 +395,7 @@ class WatchCheck {
       case Op.closeSession:
         client.watches.clear();
         // Changes by the close itself need not be reported.
-        for (const watch of client.overdue) if (watch.due < zxid) this.#reportLost(watch);
+        for (const watch of client.overdue) if (watch.due < zxid) this.#lost.push(watch);
         client.overdue.length = 0;
     }
   }
@@ -367,7 +424,7 @@ class WatchCheck {
     }
 
     // A client gets no event about a znode that it may not read.
-    const changes = isRecursive ? this.#changes.below(path) : this.#changes.of(path);
+    const changes = this.#changesFor(kind, path);
     const mayReadAll = this.#changes
       .aclsOf(changes)
       .every((acl) => (acl === undefined ? !this.#logins.exist : this.#logins.mayRead(i, acl)));
@@ -394,21 +451,26 @@ class WatchCheck {
     }
   }
 
-  #remove(client: Client, i: number): void {
+  /** Applies a removeWatches, and returns the watches that it has removed. */
+  #remove(client: Client, i: number): Watch[] {
     const { operations } = this.#history;
     const type = operations.extra[i]!.watches;
+    const removed: Watch[] = [];
 
-    for (const [key, { path, kind, isPersistent }] of client.watches) {
+    for (const [key, watch] of client.watches) {
+      const { path, kind, isPersistent } = watch;
       if (path !== operations.path[i]) continue;
 
       const table = kind === "child" ? "children" : "data";
       if (type === "any" || type === (isPersistent ? kind : table)) {
         client.watches.delete(key);
+        removed.push(watch);
       } else if (isPersistent && (type === "data" || type === "children")) {
         // Before 3.9, these types remove a part of a persistent watch too.
         this.#leaveOut(client, kind, path, "partly removed watch");
       }
     }
+    return removed;
   }
 
   /** All changes up to this reply's zxid must have been reported before it. */
@@ -472,7 +534,12 @@ class WatchCheck {
     if (served.length === 0) {
       if (hasUnjudgedCause(client, event)) return;
 
-      if (client.hasUnknownWatches) {
+      const possible = [...client.possible].find((watch) =>
+        hasKnownCause ? watch.mayReport(event) : watch.concerns(event),
+      );
+      if (possible !== undefined) {
+        if (!possible.isPersistent) client.possible.delete(possible);
+      } else if (client.hasUnknownWatches) {
         this.#findings.leaveOut("event");
       } else {
         this.#reportUnexpected(client, event);
@@ -591,28 +658,29 @@ class WatchCheck {
   #reportUnexpected(client: Client, event: WithLine<WatchEvent>): void {
     const same = ({ type, path, zxid }: WatchEvent) =>
       type === event.type && path === event.path && (zxid === event.zxid || zxid < 0);
-    const watching = [...client.watches.values()].filter((watch) => watch.concerns(event));
-    const ops = watching.map(({ op }) => op);
     const { line, zxid, path } = event;
+    const watching = [...client.watches.values()].filter(
+      (watch) => watch.concerns(event) || (watch.path === path && watch.due === zxid),
+    );
+    const ops = watching.map(({ op }) => op);
 
     // An event with its zxid can be recognised as a duplicate, even if a persistent watch is still
     // waiting.
     if (watching.length > 0 && !(zxid > 0 && client.recent.some(same))) {
-      const due = watching[0]!.due;
-      const expected = watching[0]!.describeNext();
-      this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
-        ops: [...ops, ...this.#causeOf(due)],
-        blamesLine: true,
-        summary: `${describeEvent(event)}. But after the watch was set, ${expected}.`,
-      });
+      const watch = least(watching, ({ due }) => due)!;
+      if (zxid >= watch.due && watch.mayReport(event)) {
+        this.#reportSkipped(client, watch, event);
+      } else {
+        this.#reportWrongEvent(watch, event);
+      }
     } else if (client.recent.some(same)) {
       this.#report("W3 one event per change", "event told twice", line, zxid, path, {
         blamesLine: true,
         eventLines: [client.recent.findLast(same)!.line],
         ops,
         summary:
-          `${describeEvent(event)}. But it had got that event before, and had set no new watch ` +
-          "since.",
+          `${describeEvent(event)}. But it had got that event before, and no watch waited for ` +
+          "a second one.",
       });
     } else {
       this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
@@ -621,6 +689,49 @@ class WatchCheck {
         summary: `${describeEvent(event)}. But it had no watch that waited for such an event.`,
       });
     }
+  }
+
+  /** Reports an event that is true, although that of an earlier change should have come first. */
+  #reportSkipped(client: Client, watch: Watch, event: WithLine<WatchEvent>): void {
+    const { line, zxid, path, proc, conn } = event;
+    const late = this.#history.events.find(
+      (other) =>
+        other.line > line && other.proc === proc && other.conn === conn && watch.isNext(other),
+    );
+
+    const [property, anomaly, fate] = late
+      ? (["W2 events in order", "events out of order", "came only afterwards"] as const)
+      : (["W4 no lost event", "skipped event", "never came on that connection"] as const);
+    this.#report(property, anomaly, line, zxid, path, {
+      ops: [watch.op, ...this.#causeOf(watch.due), ...this.#causeOf(zxid)],
+      blamesLine: true,
+      eventLines: late ? [late.line] : [],
+      summary:
+        `${describeEvent(event)} (transaction ${hex(zxid)}). But it had a ` +
+        `${WATCH_NAMES[watch.kind]} ${watch.path}, and before that change, ` +
+        `${watch.describeNext()}. The event for the earlier change ${fate}.`,
+    });
+
+    // The watch goes on from here, so that the correct events after this one are not blamed.
+    if (late) client.mayRepeat.add(`${late.type} ${late.path}`);
+    while (watch.due <= zxid && !watch.isNext(event)) watch.advance();
+    watch.advance();
+    if (!watch.isPersistent) client.watches.delete(`${watch.kind} ${watch.path}`);
+  }
+
+  /** Reports an event that is not the one for which this watch waits. */
+  #reportWrongEvent(watch: Watch, event: WithLine<WatchEvent>): void {
+    const { line, zxid, path } = event;
+    const got = `${describeEvent(event)}${zxid > 0 ? ` (transaction ${hex(zxid)})` : ""}.`;
+
+    this.#report("W5 events have the correct type", "event of the wrong kind", line, zxid, path, {
+      ops: [watch.op, ...this.#causeOf(watch.due)],
+      blamesLine: true,
+      summary:
+        watch.due === NEVER
+          ? `${got} But its watch had no change to report.`
+          : `${got} But the next change for its watch was that ${watch.describeNext()}.`,
+    });
   }
 
   /** Reports an overdue watch whose event never came. */
@@ -634,7 +745,7 @@ class WatchCheck {
       watch.path,
       {
         ops: [watch.overdueBy, watch.op, ...this.#causeOf(watch.due)],
-        summary: `${this.#describeOverdue(watch)} But the server never sent the event.`,
+        summary: `${this.#describeOverdue(watch)} But the event never came on that connection.`,
       },
     );
   }
@@ -674,7 +785,8 @@ class WatchCheck {
     const { op, conn, proc } = operations;
     const reply = watch.overdueBy;
     const change = watch.describeNext();
-    const watched = `Client ${proc[reply]} was watching ${watch.path} when ${change}.`;
+    const name = `${WATCH_NAMES[watch.kind]} ${watch.path}`;
+    const watched = `Client ${proc[reply]} had a ${name} when ${change}.`;
 
     if (op[reply] === Op.setWatches) {
       return (

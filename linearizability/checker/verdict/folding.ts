@@ -6,13 +6,13 @@
  * the record proves that. One without any known link to an earlier one begins a group of its own.
  */
 import { groups } from "d3-array";
-import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { STAT_WIDTH, StatOffset } from "../../history/operations.ts";
 import type { Judgement } from "../check-run.ts";
 import { counted } from "../findings/describe.ts";
 import { titleOf } from "../findings/promises.ts";
 import { isOfSearch, type Violation } from "../findings/violation.ts";
-import { lowerBound, type MergedLog } from "../replay/merged-log.ts";
+import type { MergedLog } from "../replay/merged-log.ts";
+import { holeAt, lossOf } from "./lost-txns.ts";
 
 export interface ViolationGroup {
   readonly first: Violation;
@@ -28,15 +28,6 @@ export interface ViolationGroup {
 }
 
 type Evidence = Pick<Judgement, "violations" | "history" | "replay">;
-
-/** These anomalies say no more than that the txn at their zxid is not in the merged log. */
-const OF_A_MISSING_TXN: readonly string[] = [
-  "lost write",
-  "lost refusal",
-  "answer shows an uncommitted transaction",
-  "session without a transaction",
-  "expired without a close",
-];
 
 /** The finding about servers that have not come back (faults/phases.ts). */
 const NOT_SERVING = /^Not every server serves clients after the last fault: (\d+(?:, \d+)*) /;
@@ -145,20 +136,6 @@ function isOnlyAboutCrashed(
   const silent = NOT_SERVING.exec(summary)?.[1]?.split(", ").map(Number) ?? [];
   const hasCrashed = (id: number) => violations.some(({ crashedServer }) => crashedServer === id);
   return silent.includes(crash.crashedServer!) && silent.every(hasCrashed);
-}
-
-/** The hole in which the txn of a violation was lost; null if it is not about a lost txn. */
-function lossOf(log: MergedLog, { anomaly, zxid }: Violation): string | null {
-  return OF_A_MISSING_TXN.includes(anomaly) ? holeAt(log, zxid) : null;
-}
-
-/**
- * Txns of one epoch that are missing between the same two committed txns were lost together.
- * Returns a key for that hole; null if the zxid is not that of a lost txn.
- */
-function holeAt(log: MergedLog, zxid: number): string | null {
-  const isLost = zxid > 0 && log.find(zxid) < 0 && !log.isInGap(zxid);
-  return isLost ? `epoch ${epochOf(zxid as Zxid)}, row ${lowerBound(log.zxids, zxid)}` : null;
 }
 
 /** Whether the violation is a wrong read, whose Stat names a txn of this loss. */

@@ -14,12 +14,9 @@ import {
   titleOf,
 } from "../findings/promises.ts";
 import { isRecordBroken, type Violation } from "../findings/violation.ts";
-import { describeExperience, describeProgram, lastMoments } from "../run/experience.ts";
+import { describeExperience, momentsOf, resultOfProgram } from "../run/experience.ts";
 import { describeFigures } from "../run/figures.ts";
-import { describeFolds, foldViolations, type ViolationGroup } from "./folding.ts";
-import { describeServers, guaranteesOf } from "./results.ts";
-
-const MAX_SHOWN_GROUPS = 10;
+import { type Checked, describeServers, guaranteesOf } from "./results.ts";
 
 /** The lines above the violations: what was checked, and the result for each guarantee. */
 export function headOf(judgement: Judgement): string[] {
@@ -42,32 +39,33 @@ export function headOf(judgement: Judgement): string[] {
 }
 
 /**
- * Each group of violations once, and then the doubts. `narratives` has the lines with which the
- * report explains a group, by the group's first violation. Other groups are described briefly.
+ * The doubts, and then the first violation, which so remains on the screen. The table above them
+ * names the other violations, and the report explains those.
+ * @param narrative the lines with which the report explains the first violation, if it was written
  */
 export function findingLinesOf(
   judgement: Judgement,
-  narratives: ReadonlyMap<Violation, readonly string[]>,
+  narrative: readonly string[] | null,
 ): string[] {
-  const groups = foldViolations(judgement);
-  const shown = groups.slice(0, MAX_SHOWN_GROUPS).flatMap((group) => {
-    const { first } = group;
-    const isAllowed = judgement.manifest.promises === "zookeeper" && !isDocumented(first);
-    const lines = narratives.get(first) ?? describeBriefly(judgement, group);
-    return [
-      "",
-      `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(first)}`,
-      ...lines.map((line) => `  ${line}`),
-    ];
-  });
+  const { violations, doubts, manifest } = judgement;
+  const doubtLines = doubts
+    .filter((doubt) => !isRecordBroken(doubt))
+    .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`);
 
+  const [first] = violations;
+  if (first === undefined) return doubtLines;
+
+  const isAllowed = manifest.promises === "zookeeper" && !isDocumented(first);
+  const lines = [
+    ...(narrative ?? describeBriefly(judgement, first)),
+    ...(violations.length > 1 ? ["This is the first violation. The report has the others."] : []),
+  ];
   return [
-    ...shown,
-    ...(groups.length > MAX_SHOWN_GROUPS ? ["The report lists more violations."] : []),
-    ...(groups.length > 0 ? [""] : []),
-    ...judgement.doubts
-      .filter((doubt) => !isRecordBroken(doubt))
-      .map(({ reason, summary }) => `In doubt, ${reason}: ${summary}`),
+    ...doubtLines,
+    "",
+    `${isAllowed ? "ALLOWED BY ZOOKEEPER" : "VIOLATION"} ${titleOf(first)}`,
+    ...lines.map((line) => `  ${line}`),
+    "",
   ];
 }
 
@@ -83,24 +81,35 @@ export function programResultOf(judgement: Judgement): string[] {
   const { experience } = judgement;
   if (experience === null) return [];
 
-  const moments = lastMoments(experience).map((row) => formatRow(row, [14], { indent: 2 }));
+  // A violation of the servers explains more than the faults do, and must remain on the screen.
+  if (judgement.verdict === "violation") {
+    return ["", describeServers(judgement), resultOfProgram(experience).text];
+  }
+
+  const moments = momentsOf(experience).map((row) => formatRow(row, [14], { indent: 2 }));
   const output = experience.failure?.output.map((line) => `  ${line}`) ?? [];
   return [
+    ...(moments.length > 0 ? ["", "What the program met before it ended:", ...moments] : []),
     ...(output.length > 0 ? ["", "The program's last output:", ...output] : []),
-    ...(moments.length > 0 ? ["", "What the program met just before it failed:", ...moments] : []),
     "",
     describeServers(judgement),
-    describeProgram(experience),
+    resultOfProgram(experience).text,
   ];
 }
 
+/** After a violation, only the broken guarantees are listed. */
 function guarantees(judgement: Judgement): string[] {
-  return guaranteesOf(judgement).flatMap(({ heading, checked }) => [
-    `${heading}:`,
-    ...checked.map(({ name, evidence, result }) =>
-      formatRow([name, evidence, result], [20, 22], { indent: 2 }),
-    ),
-  ]);
+  const isShown = ({ status }: Checked) =>
+    judgement.verdict !== "violation" || status === "broken" || status === "possibly broken";
+
+  return guaranteesOf(judgement).flatMap(({ heading, checked }) => {
+    const rows = checked
+      .filter(isShown)
+      .map(({ name, evidence, result }) =>
+        formatRow([name, evidence, result], [20, 22], { indent: 2 }),
+      );
+    return rows.length === 0 ? [] : [`${heading}:`, ...rows];
+  });
 }
 
 export function labelledLine(label: string, text: string): string {
@@ -142,10 +151,10 @@ function checks(judgement: Judgement): Check[] {
   return lines;
 }
 
-/** A group of violations in a few lines, without its title. */
-export function describeBriefly(judgement: Judgement, group: ViolationGroup): string[] {
-  const { summary, ops, expected, actual } = group.first;
-  const alternatives = describeAlternatives(group.first);
+/** A violation in a few lines, without its title. */
+export function describeBriefly(judgement: Judgement, violation: Violation): string[] {
+  const { summary, ops, expected, actual } = violation;
+  const alternatives = describeAlternatives(violation);
 
   return [
     summary,
@@ -153,8 +162,7 @@ export function describeBriefly(judgement: Judgement, group: ViolationGroup): st
     ...(expected === undefined ? [] : [`expected ${expected}`]),
     ...(actual === undefined ? [] : [`found    ${actual}`]),
     ...ops.slice(0, 1).map((i) => describeOp(judgement.history.operations, i)),
-    ...locateInHistory(judgement, group.first),
-    ...describeFolds(judgement, group),
+    ...locateInHistory(judgement, violation),
   ];
 }
 

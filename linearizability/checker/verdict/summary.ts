@@ -8,7 +8,7 @@ import type { Judgement } from "../check-run.ts";
 import { describeOp } from "../findings/describe.ts";
 import { alternativesOf, guaranteeOf, MODEL } from "../findings/promises.ts";
 import type { Caveat, Doubt, Violation } from "../findings/violation.ts";
-import type { Experience } from "../run/experience.ts";
+import { type Experience, type ProgramResult, resultOfProgram } from "../run/experience.ts";
 import { describeVerdict, guaranteesOf } from "./results.ts";
 
 export interface Summary {
@@ -23,7 +23,7 @@ export interface Summary {
   /** The table: one row for each guarantee, under two headings. */
   readonly guarantees: ReturnType<typeof guaranteesOf>;
 
-  /** Causes come before their symptoms. */
+  /** The earliest comes first. */
   readonly violations: readonly NamedViolation[];
 
   /** Why the verdict cannot be "valid". */
@@ -36,7 +36,7 @@ export interface Summary {
   readonly remarks: readonly string[];
 
   /** What the recorded program went through; null if the load was not a program. */
-  readonly program: Experience | null;
+  readonly program: (Experience & ProgramResult) | null;
 }
 
 interface NamedViolation extends Omit<Violation, "ops" | "alternatives"> {
@@ -62,7 +62,7 @@ export interface NamedOperation {
 }
 
 export function summaryOf(judgement: Judgement): Summary {
-  const { verdict, violations, doubts, caveats, remarks, history } = judgement;
+  const { verdict, violations, doubts, caveats, remarks, history, experience } = judgement;
 
   return {
     verdict,
@@ -78,7 +78,7 @@ export function summaryOf(judgement: Judgement): Summary {
     doubts,
     caveats,
     remarks,
-    program: judgement.experience,
+    program: experience && { ...experience, ...resultOfProgram(experience) },
   };
 }
 

@@ -201,7 +201,7 @@ const oneShot: Pair[] = Object.entries(WATCHED)
 
 const wrongKind: Pair[] = each(WATCHED, (name, { watch, change, event, wrong }) => ({
   name: `an event of the wrong kind: ${name}`,
-  property: name.startsWith("children") && wrong.startsWith("dataChanged") ? "W3" : "W5",
+  property: "W5",
   script: `${GROUND}
     2 ${watch}
     1 ${change}
@@ -273,7 +273,7 @@ const order: Pair[] = [
   },
   {
     name: "the events of a persistent watch come in the wrong order",
-    property: "W5",
+    property: "W2",
     script: `${GROUND}
       2 addWatch /a persistentRecursive
       1 create /a/d x as w
