@@ -78,6 +78,9 @@ export interface TapOptions {
   /** Whether to record this connection. If not, the callee has refused it. */
   admits?(handshake: Handshake): boolean;
 
+  /** Called for each operation that the client sends. */
+  requested?(operation: Operation): void;
+
   /**
    * Called before an answer is recorded; `result` is null after an error. If the callee ends the
    * connection, the answer is lost.
@@ -240,6 +243,7 @@ export class ConnectionTap implements Tap {
     const where = this.#where();
     for (const [index, operation] of request.operations.entries()) {
       recorder.write({ kind: "invoke", t, id: firstId + index, xid, ...where, ...operation });
+      this.#options.requested?.(operation);
     }
   }
 

@@ -167,6 +167,13 @@ export class ProgramFaults {
     return connection === undefined ? null : { ...connection, owns: path ?? null };
   }
 
+  /** A node that is being deleted is no longer held, and the answer may never come. */
+  requested(operation: Operation): void {
+    for (const { op, args } of partsOf(operation)) {
+      if (op === "delete") this.#ephemerals.delete(args.path);
+    }
+  }
+
   /** Follows sessions and ephemeral nodes. `result` is null if the operation has failed. */
   answered(session: string, operation: Operation, result: object | null): void {
     if (operation.op === "closeSession") this.#sessions.delete(session);
@@ -178,11 +185,11 @@ export class ProgramFaults {
 
       const known = this.#ephemerals.get(args.path);
       if (known !== undefined && known.session !== session) known.isContended = true;
-      if (result === null || (op !== "create" && op !== "delete")) continue;
+      if (result === null || op !== "create") continue;
 
       const path = (results[at] as SubResult | undefined)?.path ?? args.path;
       this.#ephemerals.delete(path);
-      if (op === "create" && args.mode.startsWith("ephemeral")) {
+      if (args.mode.startsWith("ephemeral")) {
         this.#ephemerals.set(path, { session, isContended: args.mode === "ephemeralSequential" });
       }
     }

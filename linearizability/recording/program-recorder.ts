@@ -58,6 +58,7 @@ export class ProgramRecorder {
         live = { session: client.session, timeoutMs, reset: refuse };
         faults.connected(live);
       },
+      requested: (operation) => faults.requested(operation),
       answering: (operation, result) => {
         faults.answered(live!.session, operation, result);
         if (result !== null && faults.losesAnswerTo(operation)) refuse();

@@ -160,7 +160,7 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
 
   const completed = figures.ok + figures.failed;
   const minCompleted = floors.completed ?? DEFAULT_MIN_COMPLETED;
-  if (manifest.hasProgram && completed === 0) {
+  if (manifest.hasProgram && figures.operations === 0) {
     addDoubt("The program has not read or written any znode.");
     return doubts;
   }
@@ -175,7 +175,9 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
       `Only ${completed} operations were answered; a verdict needs at least ${minCompleted}.`,
     );
   }
-  if (figures.ok === 0) addDoubt("Not one operation succeeded.");
+
+  // A small program may have lost the answers to all its successful writes.
+  if (figures.ok === 0 && !manifest.hasProgram) addDoubt("Not one operation succeeded.");
 
   const minLeaderChanges =
     floors.leaderChanges ?? (manifest.nemeses.some((name) => AIMS_AT_LEADERS.test(name)) ? 1 : 0);
