@@ -7,7 +7,7 @@
  */
 import type { Zxid } from "../spec/vocabulary.ts";
 import type { Slab } from "../src/common/io/slab.ts";
-import { EntryMemory } from "../src/server/replication/entry-memory.ts";
+import { EntryMemory } from "../src/server/replication/replica/entry-memory.ts";
 import type { VirtualClock } from "../src/testing/host/clock.ts";
 import type { MemoryRules, SocketWrites } from "../src/testing/host/sim-host.ts";
 import type { Random } from "../src/testing/random.ts";

@@ -19,8 +19,8 @@ import { SnapshotParser } from "../src/server/persistence/snapshot/snapshot-read
 import { Database } from "../src/server/tree/database.ts";
 import { checkHistory } from "./checker/check-history.ts";
 import { checkRun, type Judgement } from "./checker/check-run.ts";
-import { requestOf, writeOf } from "./checker/replay/requests.ts";
-import { Fate } from "./checker/replay/timeline.ts";
+import { requestOf, writeOf } from "./checker/replay/requests/model-writes.ts";
+import { Fate } from "./checker/replay/timeline/timeline.ts";
 import { assertRobustVerdict } from "./checker/self-test/incomplete-records.ts";
 import { logOf } from "./checker/self-test/txns.ts";
 import { run } from "./faults/run.ts";

@@ -11,11 +11,12 @@ import type { LogMessage } from "../../src/common/io/environment.ts";
 import { Timers } from "../../src/common/io/timers.ts";
 import { ServerCounters } from "../../src/common/telemetry/counters.ts";
 import { TimeSlice, TXN_SLICE_MS } from "../../src/common/time-slice.ts";
-import { CommittedLog } from "../../src/server/replication/committed-log.ts";
-import { PacketLink } from "../../src/server/replication/packet-link.ts";
-import type { PeerChart } from "../../src/server/replication/peer-chart.ts";
-import { Replica } from "../../src/server/replication/replica.ts";
-import { FIXED_MEMBERSHIP, type RoleServices } from "../../src/server/replication/role-services.ts";
+import type { LeaderServices } from "../../src/server/replication/leader/leader-services.ts";
+import { PacketLink } from "../../src/server/replication/links/packet-link.ts";
+import { CommittedLog } from "../../src/server/replication/replica/committed-log.ts";
+import { Replica } from "../../src/server/replication/replica/replica.ts";
+import type { PeerChart } from "../../src/server/replication/services/peer-chart.ts";
+import { FIXED_MEMBERSHIP } from "../../src/server/replication/services/role-services.ts";
 import { Database } from "../../src/server/tree/database.ts";
 
 const nothing = (): void => {};
@@ -27,10 +28,10 @@ export class TestRoleServices {
   readonly logMessages: LogMessage[] = [];
   /** Sockets that the role has closed. */
   readonly closed: number[] = [];
-  readonly services: RoleServices;
+  readonly services: LeaderServices;
 
   /** `parts` are added to the defaults or replace them. What neither provides is missing. */
-  constructor(parts: Partial<RoleServices> = {}) {
+  constructor(parts: Partial<LeaderServices> = {}) {
     const counters = new ServerCounters(0);
     const logger = (logMessage: LogMessage): void => {
       this.logMessages.push(logMessage);
@@ -85,7 +86,7 @@ export class TestRoleServices {
       nowMs: () => this.nowMs,
     };
 
-    this.services = { ...defaults, ...parts } as unknown as RoleServices;
+    this.services = { ...defaults, ...parts } as unknown as LeaderServices;
   }
 
   /** A link to another server, as if it had just been opened. */

@@ -14,7 +14,7 @@ import { isOutOfBand, Op, Outcome } from "../history/operations.ts";
 import { diagnose, undiagnosed } from "./diagnosis/diagnose.ts";
 import { guaranteeOf, isDocumented } from "./findings/promises.ts";
 import { type Caveat, type Doubt, isRecordBroken, type Violation } from "./findings/violation.ts";
-import { STALE_READ } from "./replay/real-time.ts";
+import { STALE_READ } from "./replay/order/real-time.ts";
 import { checkByReplay, type ReplayOptions, type ReplayVerdict } from "./replay/replay.ts";
 import { repliesOutOfOrder, writesAfterClose } from "./search/rules-of-one-client.ts";
 import { BUDGETS, checkBySearch, type SearchVerdict } from "./search/search.ts";

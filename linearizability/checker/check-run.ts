@@ -14,7 +14,7 @@ import { canUseLogs, checkHistory, type Result, resultOf, type Verdict } from ".
 import { isDocumented } from "./findings/promises.ts";
 import type { Doubt } from "./findings/violation.ts";
 import { isRecordBroken } from "./findings/violation.ts";
-import { readServerLogs, type ServerLog } from "./replay/server-log.ts";
+import { readServerLogs, type ServerLog } from "./replay/logs/server-log.ts";
 import { type Experience, experienceOf } from "./run/experience.ts";
 import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
 import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";

@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
 import { readHistoryFile } from "../history/read-history.ts";
+import { readServerLogs } from "./replay/logs/server-log.ts";
 import { checkByReplay } from "./replay/replay.ts";
-import { readServerLogs } from "./replay/server-log.ts";
 import { checkBySearch } from "./search/search.ts";
 
 const SERVERS = [1, 2, 3];

@@ -14,7 +14,7 @@ import { TxnLog } from "../../src/server/persistence/log/txn-log.ts";
 import { Scrubber } from "../../src/server/persistence/scrubber.ts";
 import { Snapshots } from "../../src/server/persistence/snapshot/snapshots.ts";
 import { LeaderBroadcast } from "../../src/server/replication/leader/leader-broadcast.ts";
-import { LeaderConnection } from "../../src/server/replication/leader-connection.ts";
+import { LeaderConnection } from "../../src/server/replication/links/leader-connection.ts";
 import { CHARTS_UNDER_TEST } from "./charts-under-test.ts";
 import { cover } from "./cover.ts";
 

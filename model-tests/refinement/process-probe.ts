@@ -17,7 +17,7 @@ import { decodeTxn } from "../../src/common/protocol/txn.ts";
 import { parseMembership, quorumOf } from "../../src/server/config/ensemble/membership.ts";
 import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
 import type { LearnerHandler } from "../../src/server/replication/leader/learner-handler.ts";
-import type { PacketLink } from "../../src/server/replication/packet-link.ts";
+import type { PacketLink } from "../../src/server/replication/links/packet-link.ts";
 import { EMPTY, type Histories } from "../proof/histories.ts";
 import type { Configurations } from "./configurations.ts";
 import { ElectionMapping } from "./election-mapping.ts";

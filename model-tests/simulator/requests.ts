@@ -9,7 +9,7 @@
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
 import type { Op, Request } from "../../harness/wire/messages.ts";
-import { OPEN } from "../../linearizability/checker/replay/requests.ts";
+import { OPEN } from "../../linearizability/checker/replay/requests/model-writes.ts";
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";

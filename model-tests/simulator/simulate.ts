@@ -8,7 +8,7 @@
 import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
-import { serverLogOf } from "../../linearizability/checker/replay/server-log.ts";
+import { serverLogOf } from "../../linearizability/checker/replay/logs/server-log.ts";
 import { logOf } from "../../linearizability/checker/self-test/txns.ts";
 import { earliestFirst } from "../../linearizability/checker/verdict/order.ts";
 import { runPhases } from "../../linearizability/faults/phases.ts";

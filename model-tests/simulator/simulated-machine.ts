@@ -7,7 +7,10 @@
 
 import { poisonedMemory } from "../../harness/poisoned-memory.ts";
 import type { DataFiles, Heal, Machine } from "../../harness/processes/testbed.ts";
-import { logOfFiles, type ServerLog } from "../../linearizability/checker/replay/server-log.ts";
+import {
+  logOfFiles,
+  type ServerLog,
+} from "../../linearizability/checker/replay/logs/server-log.ts";
 import { MAY_NOT_NOTICE } from "../../linearizability/nemeses/damage.ts";
 import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";

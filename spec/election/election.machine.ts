@@ -60,7 +60,7 @@ const MAX_NOTIFICATION_INTERVAL_MS = 1600;
 
 /**
  * With an election every millisecond, this round would be reached after 9000 years. Votes of later
- * rounds are invalid and are dropped earlier (src/server/replication/plausibility-checks.ts). The
+ * rounds are invalid and are dropped earlier (src/server/replication/links/plausibility-checks.ts). The
  * limit keeps the round within the range of safe integers.
  */
 export const MAX_ROUND = 2 ** 48;

@@ -23,7 +23,7 @@ import { Authentication } from "./auth/authentication.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
-import type { PeerChart } from "./replication/peer-chart.ts";
+import type { PeerChart } from "./replication/services/peer-chart.ts";
 import type { ClientService } from "./requests/client-service.ts";
 import type { ClientConnection } from "./requests/connection/client-connection.ts";
 import type { Database } from "./tree/database.ts";

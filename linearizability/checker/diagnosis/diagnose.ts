@@ -9,7 +9,7 @@ import type { History } from "../../history/history.ts";
 import { isRead, Op, Outcome } from "../../history/operations.ts";
 import { describeOp } from "../findings/describe.ts";
 import type { Property, Violation } from "../findings/violation.ts";
-import { effectsOf } from "../replay/effects.ts";
+import { effectsOf } from "../replay/requests/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import type { Stuck } from "../search/search.ts";
 import { type Evidence, evidenceOf, lastUpdateOf, shows } from "./evidence.ts";

@@ -19,9 +19,9 @@ import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
 import { hex } from "../findings/describe.ts";
 import { clientDid, request, stateAt } from "../findings/phrases.ts";
 import type { Findings, Property } from "../findings/violation.ts";
-import { isFailedMulti } from "./requests.ts";
-import { txnTimeUs } from "./sessions.ts";
-import type { Timeline } from "./timeline.ts";
+import { isFailedMulti } from "./requests/model-writes.ts";
+import { txnTimeUs } from "./sessions/sessions.ts";
+import type { Timeline } from "./timeline/timeline.ts";
 
 const RULE = "11 invariants";
 

@@ -10,8 +10,8 @@ import { historyOf } from "../../history/read-history.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
 import { type ClientRequest, create } from "../self-test/requests.ts";
 import { logOf } from "../self-test/txns.ts";
+import { serverLogOf } from "./logs/server-log.ts";
 import { checkByReplay } from "./replay.ts";
-import { serverLogOf } from "./server-log.ts";
 
 function judge(writer: HistoryWriter) {
   const logs = [serverLogOf(1, [logOf(writer.txns)])];

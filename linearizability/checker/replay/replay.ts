@@ -4,35 +4,45 @@
  * searched for. This takes O(n log n) for a whole history with all znodes.
  *
  * This file builds the order (the timeline) and runs rules 1 to 11 of
- * docs/evidence/history-checker.md, which the other files of this folder implement.
+ * docs/evidence/history-checker.md. Each folder uses only those before it:
+ *
+ * - `requests`: what a recorded request asks for, and as whom it was sent.
+ * - `logs`: reads the servers' logs, and merges them into one.
+ * - `timeline`: the order of all writes, taken from the logs or else from the answers.
+ * - `order`: that order must respect real time, syncs and each session's own order.
+ * - `watches`: each event must match a change, and each change of a watched znode an event.
+ * - `answers`: each answer must match the tree. whole-tree.ts keeps a complete reference tree, and
+ *   leaves to uncertain-znodes.ts what an unanswered write may have changed. partly-known-tree.ts
+ *   takes their place if the tree was not empty, or has other users.
+ * - `sessions`: sessions must begin and end when they should.
  */
 
 import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
 import { type Doubt, Findings, type LeftOut, type Violation } from "../findings/violation.ts";
-import { resolveWithoutLogs } from "./black-box.ts";
-import { checkDigests } from "./digests.ts";
-import { HiddenTxns } from "./hidden-txns.ts";
+import { replayPartially } from "./answers/partly-known-tree.ts";
+import { type ReplaySettings, replayTree } from "./answers/whole-tree.ts";
 import { checkInvariants } from "./invariants.ts";
-import { Logins } from "./logins.ts";
-import { lowerBound, type MergedLog, mergeLogs } from "./merged-log.ts";
-import { checkOverdueSessions } from "./overdue-sessions.ts";
-import { replayPartially } from "./partial-replay.ts";
-import { checkRealTime, checkSync } from "./real-time.ts";
-import { resolveByLog } from "./resolve.ts";
-import type { ServerLog } from "./server-log.ts";
+import { checkDigests } from "./logs/digests.ts";
+import { lowerBound, type MergedLog, mergeLogs } from "./logs/merged-log.ts";
+import type { ServerLog } from "./logs/server-log.ts";
+import { checkRealTime, checkSync } from "./order/real-time.ts";
 import {
   checkBrokenConnections,
   checkLastZxidSeen,
   checkServersBehind,
   checkSessionOrder,
-} from "./session-order.ts";
-import { checkSessions } from "./sessions.ts";
-import { Fate, type Timeline } from "./timeline.ts";
-import { type ReplaySettings, replayTree } from "./tree-replay.ts";
-import { WatchedChanges } from "./watched-changes.ts";
-import { checkWatches } from "./watches.ts";
+} from "./order/session-order.ts";
+import { Logins } from "./requests/logins.ts";
+import { checkOverdueSessions } from "./sessions/overdue-sessions.ts";
+import { checkSessions } from "./sessions/sessions.ts";
+import { resolveWithoutLogs } from "./timeline/from-answers.ts";
+import { resolveByLog } from "./timeline/from-logs.ts";
+import { HiddenTxns } from "./timeline/hidden-txns.ts";
+import { Fate, type Timeline } from "./timeline/timeline.ts";
+import { WatchedChanges } from "./watches/watched-changes.ts";
+import { checkWatches } from "./watches/watches.ts";
 
 export interface ReplayOptions {
   /** The servers' logs; null: only the clients' view is known. */

@@ -9,9 +9,9 @@ import type { Program } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { counted, describeRequest } from "../findings/describe.ts";
-import { isFailedMulti } from "../replay/requests.ts";
-import { txnTimeUs } from "../replay/sessions.ts";
-import { Fate, type Timeline } from "../replay/timeline.ts";
+import { isFailedMulti } from "../replay/requests/model-writes.ts";
+import { txnTimeUs } from "../replay/sessions/sessions.ts";
+import { Fate, type Timeline } from "../replay/timeline/timeline.ts";
 import { faultPeriodsOf } from "./fault-free-periods.ts";
 import { countsAsWork } from "./figures.ts";
 

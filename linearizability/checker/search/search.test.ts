@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import { serverLogOf } from "../replay/server-log.ts";
+import { serverLogOf } from "../replay/logs/server-log.ts";
 import { LegalHistoryGenerator } from "../self-test/history-generator.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
 import { everything } from "../self-test/mixes.ts";

@@ -8,7 +8,7 @@ import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import type { KeeperOperation, Result, SubOperation } from "../../history/format.ts";
 import { readHistoryLines } from "../../history/read-history.ts";
 import { checkHistory, type Verdict } from "../check-history.ts";
-import { serverLogOf } from "../replay/server-log.ts";
+import { serverLogOf } from "../replay/logs/server-log.ts";
 import { HistoryWriter, statRecord } from "./history-writer.ts";
 import { type ClientRequest, create } from "./requests.ts";
 import { logOf } from "./txns.ts";

@@ -9,7 +9,7 @@ import type { History } from "../../history/history.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { describeOp } from "../findings/describe.ts";
-import { serverLogOf } from "../replay/server-log.ts";
+import { serverLogOf } from "../replay/logs/server-log.ts";
 import { partition } from "../search/partitions.ts";
 import { checkBySearch } from "../search/search.ts";
 import { hasOrder, hasZxidOrder } from "./oracle.ts";

@@ -6,7 +6,7 @@ import { decodeTxn, makeTxn } from "../../../src/common/protocol/txn.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import type { Violation } from "../findings/violation.ts";
-import { entryAt, serverLogOf } from "../replay/server-log.ts";
+import { entryAt, serverLogOf } from "../replay/logs/server-log.ts";
 import { play } from "../self-test/script.ts";
 import { logOf } from "../self-test/txns.ts";
 import { describeFolds, foldViolations, membersOf } from "./folding.ts";

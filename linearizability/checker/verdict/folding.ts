@@ -11,7 +11,7 @@ import type { Judgement } from "../check-run.ts";
 import { counted } from "../findings/describe.ts";
 import { titleOf } from "../findings/promises.ts";
 import { isOfSearch, type Violation } from "../findings/violation.ts";
-import type { MergedLog } from "../replay/merged-log.ts";
+import type { MergedLog } from "../replay/logs/merged-log.ts";
 import { holeAt, lossOf } from "./lost-txns.ts";
 
 export interface ViolationGroup {

@@ -8,7 +8,7 @@
 import { min, rollup, sort } from "d3-array";
 import type { History } from "../../history/history.ts";
 import type { Property, Violation } from "../findings/violation.ts";
-import type { MergedLog } from "../replay/merged-log.ts";
+import type { MergedLog } from "../replay/logs/merged-log.ts";
 import { holeAt } from "./lost-txns.ts";
 
 /** These rules object to a txn. Other clients may see its effect before its author is answered. */

@@ -15,7 +15,7 @@ import {
 } from "../../../src/server/replication/election/election-port.ts";
 import { ElectionRole } from "../../../src/server/replication/election/election-role.ts";
 import { EnsembleMembership } from "../../../src/server/replication/membership/ensemble-membership.ts";
-import type { ElectionServices } from "../../../src/server/replication/role-services.ts";
+import type { ElectionServices } from "../../../src/server/replication/services/role-services.ts";
 import { parsedConfig } from "./isolated-server.ts";
 
 /** The ids of an ensemble's members, and of the server under test. */

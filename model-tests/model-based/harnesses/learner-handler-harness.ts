@@ -20,8 +20,8 @@ import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { PacketType, packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../src/common/protocol/records.ts";
 import { LeaderRole } from "../../../src/server/replication/leader/leader-role.ts";
-import type { PeerChart } from "../../../src/server/replication/peer-chart.ts";
-import type { RoleServices } from "../../../src/server/replication/role-services.ts";
+import type { LeaderClients } from "../../../src/server/replication/leader/leader-services.ts";
+import type { PeerChart } from "../../../src/server/replication/services/peer-chart.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 import { PacketReader, packet } from "./isolated-server.ts";
@@ -324,7 +324,7 @@ const NO_CLIENTS = {
   open: nothing,
   close: nothing,
   primary: () => PRIMARY,
-} as unknown as RoleServices["clients"];
+} as unknown as LeaderClients;
 
 /** The output for an event that the peer chart gets. */
 const peerOutput = (type: string, payload: object): string =>

@@ -21,13 +21,13 @@ import {
   type Zxid,
 } from "../../../spec/vocabulary.ts";
 import { PacketType } from "../../../src/common/protocol/quorum/quorum-packet.ts";
-import { CommittedLog } from "../../../src/server/replication/committed-log.ts";
 import {
   type HistoryLink,
   HistorySender,
   type HistorySenderOptions,
   type LogStretch,
 } from "../../../src/server/replication/leader/history-sender.ts";
+import { CommittedLog } from "../../../src/server/replication/replica/committed-log.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
 import { type DiskState, EMPTY_DISK, ModelDisk, type RecoveryChart } from "./server/model-disk.ts";

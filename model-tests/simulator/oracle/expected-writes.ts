@@ -5,7 +5,7 @@
  */
 
 import type { Op, Request } from "../../../harness/wire/messages.ts";
-import { textOf } from "../../../linearizability/checker/replay/requests.ts";
+import { textOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
 import { type KeeperChange as ModelChange, writesFor } from "../../../spec/models/keeper.ts";
 import type {
   Change,

@@ -10,7 +10,7 @@ import {
   entryAt,
   logOfFiles,
   type ServerLog,
-} from "../../../linearizability/checker/replay/server-log.ts";
+} from "../../../linearizability/checker/replay/logs/server-log.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
 import { storageConfig } from "../../../src/server/config/storage-config.ts";

@@ -8,8 +8,8 @@
  */
 
 import type { Request } from "../../../harness/wire/messages.ts";
-import { listsOwned } from "../../../linearizability/checker/replay/lists.ts";
-import { textOf, writeOf } from "../../../linearizability/checker/replay/requests.ts";
+import { listsOwned } from "../../../linearizability/checker/replay/answers/lists.ts";
+import { textOf, writeOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";

@@ -91,7 +91,7 @@ export const MASTER_CHANGE_REASON_SUFFIX = "accepts observers again";
 
 /**
  * The reasons for which followers leave a leader that still sends heartbeats but cannot work
- * (src/server/replication/suspicion).
+ * (src/server/replication/suspicion.ts).
  */
 const CAUSE_BY_FOLLOWER_REASON: Readonly<Record<string, Cause>> = {
   "a quorum has given up the leader: its disk hangs or is full": "disk stalled",

@@ -37,20 +37,21 @@ import {
 import { ElectionRole } from "./election/election-role.ts";
 import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
+import type { LeaderClients, LeaderServices } from "./leader/leader-services.ts";
 import type { LearnerMaster } from "./leader/learner-master.ts";
 import { Primary, type PrimaryOptions } from "./leader/primary.ts";
+import { PacketLink } from "./links/packet-link.ts";
 import { EnsembleIdentity } from "./membership/ensemble-identity.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
 import { LiveReconfiguration } from "./membership/live-reconfiguration.ts";
+import { OwnPorts } from "./membership/own-ports.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
-import { OwnHistory } from "./own-history.ts";
-import { OwnPorts } from "./own-ports.ts";
-import { PacketLink } from "./packet-link.ts";
 import { Peer } from "./peer.ts";
-import type { PeerChart } from "./peer-chart.ts";
-import type { Replica } from "./replica.ts";
-import type { ElectionServices, RoleClients, RoleLinks, RoleServices } from "./role-services.ts";
-import { beatMsOf, Suspicion } from "./suspicion/suspicion.ts";
+import type { Replica } from "./replica/replica.ts";
+import { OwnHistory } from "./services/own-history.ts";
+import type { PeerChart } from "./services/peer-chart.ts";
+import type { ElectionServices, RoleLinks, RoleServices } from "./services/role-services.ts";
+import { beatMsOf, Suspicion } from "./suspicion.ts";
 
 export interface EnsembleMemberOptions {
   readonly config: ServerConfig;
@@ -471,7 +472,7 @@ export class EnsembleMember {
 
   // --- the services for the roles
 
-  #services(): RoleServices & ElectionServices {
+  #services(): LeaderServices & ElectionServices {
     const { config, storage, replica, environment, counters, logger, tracer, effects } =
       this.#options;
     const member = this;
@@ -614,7 +615,7 @@ export class EnsembleMember {
     };
   }
 
-  #clients(): RoleClients {
+  #clients(): LeaderClients {
     const { config, replica, service, environment, counters, logger, unexpected, effects } =
       this.#options;
     const reconfig = this.#reconfiguration;

@@ -5,7 +5,7 @@
  * The chart decides, and this class performs the chart's effects: it writes the epoch files, and
  * creates and ends the server's role as a leader, a learner (follower or observer) or a standalone
  * server. It has no phase of its own. Production and the model checker use this same class, each
- * with its own `RoleServices`.
+ * with its own `LeaderServices`.
  */
 
 import {
@@ -35,13 +35,14 @@ import type { QuorumPacket } from "../../common/protocol/quorum/quorum-packet.ts
 import type { LoggedTxn, RareFact, RecoveredFact } from "../persistence/storage-facts.ts";
 import { LeaderBroadcast } from "./leader/leader-broadcast.ts";
 import { LeaderRole } from "./leader/leader-role.ts";
+import type { LeaderServices } from "./leader/leader-services.ts";
+import type { LearnerHandler } from "./leader/learner-handler.ts";
 import type { Primary } from "./leader/primary.ts";
 import type { LearnerBroadcast } from "./learner/learner-broadcast.ts";
 import type { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { ReconfigurablePeer } from "./membership/live-reconfiguration.ts";
-import type { PeerChart, PeerFunctions } from "./peer-chart.ts";
-import type { RoleServices } from "./role-services.ts";
+import type { PeerChart, PeerFunctions } from "./services/peer-chart.ts";
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 
@@ -52,9 +53,9 @@ const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 const KEEP_CLIENTS_MS = { participant: 1000, observer: 2000 } as const;
 
 export class Peer implements ReconfigurablePeer {
-  readonly chart: PeerChart;
+  readonly chart: PeerChart<LearnerHandler>;
   readonly roles: Roles = { standalone: null, leader: null, learner: null };
-  readonly services: RoleServices;
+  readonly services: LeaderServices;
 
   /**
    * Txns that the last role has logged but not committed. They are applied only when the next role
@@ -77,15 +78,18 @@ export class Peer implements ReconfigurablePeer {
   /** Monotonic time in ms of the first attempt to connect to the elected leader. */
   #firstConnectMs = 0;
 
-  constructor(services: RoleServices) {
+  constructor(services: LeaderServices) {
     this.services = services;
     const { self, kind, standalone, quorum, limits } = services;
-    this.chart = services.charts.run<typeof peerMachine, PeerEffect, PeerFunctions>(peerMachine, {
-      name: "peer",
-      input: () => ({ self, kind, standalone, quorum, initLimitMs: limits.initLimitMs }),
-      perform: (effect) => this.#perform(effect),
-      handlers: () => peerHandlers(this.roles),
-    });
+    this.chart = services.charts.run<typeof peerMachine, PeerEffect, PeerFunctions<LearnerHandler>>(
+      peerMachine,
+      {
+        name: "peer",
+        input: () => ({ self, kind, standalone, quorum, initLimitMs: limits.initLimitMs }),
+        perform: (effect) => this.#perform(effect),
+        handlers: () => peerHandlers(this.roles),
+      },
+    );
   }
 
   // --- reports of the disk and the network
@@ -805,7 +809,7 @@ function learnerOf({ learner }: Roles): LearnerRole {
  * The functions for the chart's hot events: frequent ones that leave the phase as it is, and skip
  * the interpreter. A state of the chart names the functions of a role only while that role exists.
  */
-function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions> {
+function peerHandlers(roles: Roles): HandlersOf<PeerHot, PeerFunctions<LearnerHandler>> {
   const history = (): LearnerHistory => learnerOf(roles).synchronizing;
   const broadcast = (): LearnerBroadcast => learnerOf(roles).serving;
   const entryOf = (packet: QuorumPacket): Buffer => learnerOf(roles).entryOf(packet);

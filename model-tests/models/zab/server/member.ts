@@ -13,13 +13,13 @@ import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
-import { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
+import type { LeaderServices } from "../../../../src/server/replication/leader/leader-services.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
 import { Primary } from "../../../../src/server/replication/leader/primary.ts";
 import { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import { Peer } from "../../../../src/server/replication/peer.ts";
-import type { RoleServices } from "../../../../src/server/replication/role-services.ts";
+import { CommittedLog } from "../../../../src/server/replication/replica/committed-log.ts";
 import type { ChartState } from "../../../model-checker/chart-machine.ts";
 import type { ZabBounds } from "../layout.ts";
 import { StoredCharts } from "./chart-slot.ts";
@@ -271,7 +271,7 @@ export class Member {
 
   // --- what the roles see of their server
 
-  #services(): RoleServices {
+  #services(): LeaderServices {
     const { members } = this;
     return {
       self: this.self,

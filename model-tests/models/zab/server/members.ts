@@ -18,7 +18,7 @@ import type { Peer } from "../../../../src/server/replication/peer.ts";
 import {
   FIXED_MEMBERSHIP,
   type RoleMembership,
-} from "../../../../src/server/replication/role-services.ts";
+} from "../../../../src/server/replication/services/role-services.ts";
 import type { Reconfigure } from "../../../../src/server/requests/write/prepare.ts";
 import type { ChartState } from "../../../model-checker/chart-machine.ts";
 import type { StoredCharts } from "./chart-slot.ts";

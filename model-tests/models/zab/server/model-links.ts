@@ -7,7 +7,7 @@
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import type { PacketLink } from "../../../../src/server/replication/packet-link.ts";
+import type { PacketLink } from "../../../../src/server/replication/links/packet-link.ts";
 import type { Slot } from "./outputs.ts";
 import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
 

@@ -13,7 +13,10 @@ import type {
   LogVisitor,
   RareFact,
 } from "../../../../src/server/persistence/storage-facts.ts";
-import type { RoleLog, RoleStorage } from "../../../../src/server/replication/role-services.ts";
+import type {
+  RoleLog,
+  RoleStorage,
+} from "../../../../src/server/replication/services/role-services.ts";
 import type { ModelDisk, Recovered } from "./model-disk.ts";
 import { entryOf } from "./values.ts";
 

@@ -6,10 +6,12 @@
 import { type History, lastZxid, type Txn } from "../../../../spec/invariants/zab-view.ts";
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
-import type { CommittedLog } from "../../../../src/server/replication/committed-log.ts";
-import type { SnapshotSlices } from "../../../../src/server/replication/leader/history-sender.ts";
-import type { SnapshotSink } from "../../../../src/server/replication/leader-connection.ts";
-import type { RoleState } from "../../../../src/server/replication/replica.ts";
+import type { SnapshotSink } from "../../../../src/server/replication/links/leader-connection.ts";
+import type { CommittedLog } from "../../../../src/server/replication/replica/committed-log.ts";
+import type {
+  RoleState,
+  SnapshotSlices,
+} from "../../../../src/server/replication/replica/replica.ts";
 import type { Recovered } from "./model-disk.ts";
 import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
 

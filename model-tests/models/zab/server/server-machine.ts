@@ -13,7 +13,7 @@ import type { PeerContext } from "../../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
-import type { PeerChart } from "../../../../src/server/replication/peer-chart.ts";
+import type { PeerChart } from "../../../../src/server/replication/services/peer-chart.ts";
 import { ChartMachine, type ChartState } from "../../../model-checker/chart-machine.ts";
 import { hashOf } from "../../../model-checker/fingerprint.ts";
 import { LocalMachine } from "../../../model-checker/local-machine.ts";

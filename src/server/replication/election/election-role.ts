@@ -13,7 +13,7 @@ import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import { unreachable } from "../../../common/assert.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
-import type { ElectionServices, RoleElection } from "../role-services.ts";
+import type { ElectionServices, RoleElection } from "../services/role-services.ts";
 
 export class ElectionRole implements RoleElection {
   readonly chart: RunningChart<typeof electionMachine>;

@@ -7,7 +7,7 @@
  */
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../../common/io/timers.ts";
-import type { OwnPorts } from "../own-ports.ts";
+import type { OwnPorts } from "../membership/own-ports.ts";
 
 /** Id of the timer that ends the wait. */
 export const EARLY_LEARNERS = "early-learners";

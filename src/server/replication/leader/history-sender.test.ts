@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
-import { CommittedLog } from "../committed-log.ts";
+import { CommittedLog } from "../replica/committed-log.ts";
 import { HistorySender } from "./history-sender.ts";
 
 /**

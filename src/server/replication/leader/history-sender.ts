@@ -23,22 +23,12 @@ import { assert } from "../../../common/assert.ts";
 import { type Comparison, encodeVerdict } from "../../../common/protocol/quorum/history-end.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
-import type { CommittedLog } from "../committed-log.ts";
-import type { PacketLink } from "../packet-link.ts";
+import type { PacketLink } from "../links/packet-link.ts";
+import type { CommittedLog } from "../replica/committed-log.ts";
+import type { SnapshotSlices } from "../replica/replica.ts";
 
 /** The methods of a learner's link that a transfer needs. */
 export type HistoryLink = Pick<PacketLink, "sendBulk" | "sendRaw" | "hold" | "congested">;
-
-/** The tree as a stream in slices (TreeSnapshotter in src/server/tree). */
-export interface SnapshotSlices {
-  /** Where the earlier epochs of this history ended (tree/lineage.ts). */
-  readonly epochEnds?: Buffer;
-
-  /** The next slice, with about this many nodes; null at the end of the tree. */
-  next(budgetNodes: number): Buffer | null;
-
-  close(): void;
-}
 
 /** A range of the txn log that is being read (TxnLog.readLog in src/server/persistence). */
 export interface LogStretch {

@@ -30,8 +30,9 @@ import {
   SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
-import type { PeerFunctions } from "../peer-chart.ts";
+import type { PeerFunctions } from "../services/peer-chart.ts";
 import { LeaderBroadcast, type LeaderBroadcastState } from "./leader-broadcast.ts";
+import type { LeaderServices } from "./leader-services.ts";
 import type { LeaderView, SyncedLearnerView } from "./leader-view.ts";
 import type { LearnerHandler, LearnerHandlerOwner } from "./learner-handler.ts";
 import { type Learner, LearnerMaster } from "./learner-master.ts";
@@ -50,7 +51,7 @@ export interface LeaderState {
 /** The id and the timeout of a session in a learner's PING. */
 const SESSION_BYTES = 12;
 
-export class LeaderRole extends LearnerMaster {
+export class LeaderRole extends LearnerMaster<LeaderServices> {
   /** A Zoetrope leader records it as a txn when a session moves to a new connection. */
   readonly recordsMoves = true;
 
@@ -314,7 +315,7 @@ export class LeaderRole extends LearnerMaster {
     };
   }
 
-  get hot(): HotFunctions<PeerFunctions> {
+  get hot(): HotFunctions<PeerFunctions<LearnerHandler>> {
     return this.chart.hot;
   }
 

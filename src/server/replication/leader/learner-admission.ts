@@ -7,7 +7,7 @@
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import type { Timers } from "../../../common/io/timers.ts";
-import { implausibleAcceptedEpoch } from "../plausibility-checks.ts";
+import { implausibleAcceptedEpoch } from "../links/plausibility-checks.ts";
 import type { Introduction, LearnerHandler } from "./learner-handler.ts";
 
 export interface LearnerAdmissionOptions {

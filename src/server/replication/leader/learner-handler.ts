@@ -42,20 +42,12 @@ import {
   RECORDS_MOVES,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
-import type { PacketLink } from "../packet-link.ts";
-import { implausibleHistory } from "../plausibility-checks.ts";
-import type { RoleServices } from "../role-services.ts";
+import type { PacketLink } from "../links/packet-link.ts";
+import { implausibleHistory } from "../links/plausibility-checks.ts";
+import type { LearnerFunctions } from "../services/peer-chart.ts";
+import type { RoleServices } from "../services/role-services.ts";
 import type { ForwardingLink } from "./leader-broadcast.ts";
 import type { PingedLink } from "./read-index.ts";
-
-/** The peer chart's hot events that come from a learner. Packets are valid only during the call. */
-export interface LearnerFunctions {
-  ACK(learner: LearnerHandler, zxid: Zxid): void;
-  REQUEST(learner: LearnerHandler, packet: QuorumPacket): void;
-  LEARNER_PING(learner: LearnerHandler, packet: QuorumPacket): void;
-  LEARNER_REVALIDATE(learner: LearnerHandler, packet: QuorumPacket): void;
-  LEARNER_CAUGHT_UP(learner: LearnerHandler): void;
-}
 
 /** FOLLOWERINFO or OBSERVERINFO, with which a learner introduces itself. */
 export type Introduction = Extract<LearnerHandlerEvent, { type: "FOLLOWERINFO" | "OBSERVERINFO" }>;
@@ -78,7 +70,7 @@ export interface LearnerHandlerOwner {
   readonly progress: Pick<LearnerHandlerInput, "epochAnnounced" | "synchronizing" | "serving">;
 
   /** The functions for the packets of a streaming learner. They exist while the leader serves. */
-  readonly hot: HotFunctions<LearnerFunctions>;
+  readonly hot: HotFunctions<LearnerFunctions<LearnerHandler>>;
 
   /** The learner has named its id. The leader answers with `admit` or `refuse`, now or later. */
   introduced(handler: LearnerHandler, introduction: Introduction): void;

@@ -13,9 +13,9 @@ import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
-import type { PacketLink } from "../packet-link.ts";
-import type { PeerChart, PeerFunctions } from "../peer-chart.ts";
-import type { RoleServices } from "../role-services.ts";
+import type { PacketLink } from "../links/packet-link.ts";
+import type { PeerChart, PeerFunctions } from "../services/peer-chart.ts";
+import type { RoleServices } from "../services/role-services.ts";
 import { HistorySender, type HistorySenderOptions, type LogStretch } from "./history-sender.ts";
 import type { SyncedLearnerView } from "./leader-view.ts";
 import { LearnerAdmission } from "./learner-admission.ts";
@@ -35,9 +35,11 @@ export interface Learner {
   forwarded: boolean;
 }
 
-export abstract class LearnerMaster implements LearnerHandlerOwner {
-  protected readonly services: RoleServices;
-  protected readonly chart: PeerChart;
+export abstract class LearnerMaster<Services extends RoleServices = RoleServices>
+  implements LearnerHandlerOwner
+{
+  protected readonly services: Services;
+  protected readonly chart: PeerChart<LearnerHandler>;
 
   /** By the socket of the link. */
   readonly #learners = new Map<number, Learner>();
@@ -47,7 +49,7 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
   /** Monotonic time in ms of the last `checkLearners`, or of the start of this role. */
   #lastCheckMs: number;
 
-  constructor(services: RoleServices, chart: PeerChart) {
+  constructor(services: Services, chart: PeerChart<LearnerHandler>) {
     this.services = services;
     this.#lastCheckMs = services.nowMs();
     this.chart = chart;
@@ -74,7 +76,7 @@ export abstract class LearnerMaster implements LearnerHandlerOwner {
   /** Whether a learner may have committed txns that this server has not applied yet. */
   abstract get mayLag(): boolean;
 
-  abstract get hot(): HotFunctions<PeerFunctions>;
+  abstract get hot(): HotFunctions<PeerFunctions<LearnerHandler>>;
   abstract joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
   abstract epochAcked(handler: LearnerHandler, currentEpoch: number, lastZxid: Zxid): void;
   abstract newLeaderAcked(handler: LearnerHandler): void;

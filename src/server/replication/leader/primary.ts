@@ -31,7 +31,7 @@ import type { Prepare } from "../../requests/write/prepare.ts";
 import { reportExpiry } from "../../sessions/expiry-report.ts";
 import { SessionTracker } from "../../sessions/session-tracker.ts";
 import { mayBeUnreadTtl } from "../../tree/ephemeral-owner.ts";
-import type { Replica } from "../replica.ts";
+import type { Replica } from "../replica/replica.ts";
 import { ContainerManager, type ContainerRules } from "./container-manager.ts";
 import type { LeaderBroadcast, Proposal } from "./leader-broadcast.ts";
 import { type PingedLink, ReadIndex } from "./read-index.ts";

@@ -31,11 +31,11 @@ import {
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/base/upstream.ts";
-import { type HotPacket, LeaderConnection } from "../leader-connection.ts";
+import { type HotPacket, LeaderConnection } from "../links/leader-connection.ts";
+import type { PacketLink } from "../links/packet-link.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
-import type { PacketLink } from "../packet-link.ts";
-import type { PeerChart } from "../peer-chart.ts";
-import type { RoleServices } from "../role-services.ts";
+import type { PeerChart } from "../services/peer-chart.ts";
+import type { RoleServices } from "../services/role-services.ts";
 import { LearnerBroadcast, type LearnerBroadcastState } from "./learner-broadcast.ts";
 import { LearnerHistory, type LearnerHistoryState } from "./learner-history.ts";
 

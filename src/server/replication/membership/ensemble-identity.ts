@@ -22,7 +22,7 @@ import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import { lastCopyAdvice, type ServerPaths } from "../../config/operator-advice.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
-import type { RoleIdentity } from "../role-services.ts";
+import type { RoleIdentity } from "../services/role-services.ts";
 
 export interface EnsembleIdentityOptions {
   readonly config: Pick<ServerConfig, "serverId"> & ServerPaths;

@@ -58,9 +58,9 @@ import {
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { Reconfigure } from "../../requests/write/prepare.ts";
 import type { Database } from "../../tree/database.ts";
-import type { OwnPorts } from "../own-ports.ts";
-import type { RoleMembership } from "../role-services.ts";
+import type { RoleMembership } from "../services/role-services.ts";
 import type { EnsembleMembership } from "./ensemble-membership.ts";
+import type { OwnPorts } from "./own-ports.ts";
 
 /**
  * What a reconfiguration needs from this server's `Peer`, which has the leader's or learner's role.

@@ -21,8 +21,8 @@ import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import { LeaderConnection } from "../leader-connection.ts";
-import { PacketLink } from "../packet-link.ts";
+import { LeaderConnection } from "../links/leader-connection.ts";
+import { PacketLink } from "../links/packet-link.ts";
 
 export interface ObservedServerOptions {
   readonly config: Pick<

@@ -19,8 +19,8 @@ import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import type { Upstream } from "../../requests/base/upstream.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
-import type { LeaderConnection } from "../leader-connection.ts";
-import type { PeerFunctions } from "../peer-chart.ts";
+import type { LeaderConnection } from "../links/leader-connection.ts";
+import type { PeerFunctions } from "../services/peer-chart.ts";
 
 /** The follower that serves the observers. */
 interface Follower extends Pick<Upstream, "checkSession"> {
@@ -64,7 +64,7 @@ export class ObserverMaster extends LearnerMaster {
   readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
 
   /** The functions for the packets of observers. */
-  readonly hot: HotFunctions<PeerFunctions> = {
+  readonly hot: HotFunctions<PeerFunctions<LearnerHandler>> = {
     REQUEST: (handler, packet) => this.#request(handler, packet),
     LEARNER_PING: (handler, packet) => this.#pinged(handler, packet),
     LEARNER_REVALIDATE: (handler, packet) => this.#revalidate(handler, packet),

@@ -1,0 +1,115 @@
+/**
+ * Finds the earlier writes that help a reader to understand a wrong answer: the last change of its
+ * znode, and a failed write whose effect the servers may have kept.
+ */
+import { parentOf } from "../../../../spec/models/znode-tree.ts";
+import type { History } from "../../../history/history.ts";
+import { Op, type Operations, Outcome } from "../../../history/operations.ts";
+import { clientsRequest } from "../../findings/phrases.ts";
+import { lowerBound } from "../logs/merged-log.ts";
+import { type Effect, effectsOf, withoutNumber } from "../requests/effects.ts";
+import { type PathEvent, writesTo } from "../timeline/path-history.ts";
+import { Fate, type Timeline } from "../timeline/timeline.ts";
+
+/** What an answer is wrong about: a znode, its children, or the number of its next child. */
+export interface Subject {
+  readonly path: string;
+  readonly aspect: "znode" | "children" | "sequence";
+}
+
+interface Background {
+  /** Further sentences, each with a space in front. */
+  readonly text: string;
+
+  /** The operations that they speak of. */
+  readonly ops: readonly number[];
+}
+
+/** The background of the wrong answer to operation `i`. */
+export function backgroundOf(
+  history: History,
+  timeline: Timeline,
+  i: number,
+  subject: Subject,
+): Background {
+  const { operations } = history;
+  const { path, aspect } = subject;
+  const zxid = timeline.orderedAt[i]!;
+  const earlier = timeline.op
+    .subarray(0, lowerBound(timeline.zxids, zxid + 1))
+    .filter((op) => op >= 0 && op !== i && timeline.fate[op] === Fate.ordered);
+
+  let last: Pick<PathEvent, "op" | "zxid"> | undefined;
+  let text = "";
+  if (aspect === "znode") {
+    const isEarlier = (write: PathEvent) => write.zxid <= zxid && write.op !== i;
+    const change = writesTo(path, history, timeline).findLast(isEarlier);
+    if (change !== undefined) text = describeLastChange(operations, path, change);
+    last = change;
+  } else {
+    const op = earlier.findLast((write) => changesChildren(operations, write, subject));
+    if (op !== undefined) {
+      text = ` An earlier change below ${path} was ${clientsRequest(operations, op)}.`;
+      last = { op, zxid: timeline.orderedAt[op]! };
+    }
+  }
+
+  const failed = earlier
+    .filter((op) => timeline.orderedAt[op]! > (last?.zxid ?? 0))
+    .findLast((op) => mayHaveLeftEffect(operations, op, i, subject));
+  if (failed !== undefined) {
+    text +=
+      ` ${text === "" ? "Earlier" : "After that"}, ${clientsRequest(operations, failed)} failed ` +
+      `with ${operations.err[failed]}, so it must have left no effect.`;
+  }
+
+  return { text, ops: [last?.op ?? -1, failed ?? -1].filter((op) => op >= 0) };
+}
+
+function describeLastChange(operations: Operations, path: string, write: PathEvent): string {
+  if (write.kind === "closeSession") return ` ${path} was ephemeral, and its session had ended.`;
+  if (write.op < 0) return "";
+
+  const version = operations.versionOf(write.op);
+  const isVersionKnown = operations.op[write.op] === Op.setData && version !== undefined;
+  const effect = isVersionKnown ? `, which made it version ${version}` : "";
+  return ` The last change of ${path} was ${clientsRequest(operations, write.op)}${effect}.`;
+}
+
+/** For a sequence, only a numbered child counts, because its name shows the counter. */
+function changesChildren(operations: Operations, write: number, subject: Subject): boolean {
+  const isNumbered = ({ kind, path }: Effect) => kind === "create" && withoutNumber(path) !== null;
+  const counts = (effect: Effect) =>
+    concerns(effect, subject) && (subject.aspect === "children" || isNumbered(effect));
+
+  return operations.outcome[write] === Outcome.ok && effectsOf(operations, write).some(counts);
+}
+
+/** Whether a failed write could explain the wrong answer to operation `i`. */
+function mayHaveLeftEffect(
+  operations: Operations,
+  write: number,
+  i: number,
+  subject: Subject,
+): boolean {
+  if (operations.outcome[write] !== Outcome.fail) return false;
+  const effects = effectsOf(operations, write);
+
+  const hasReadValue = operations.op[i] === Op.getData && operations.outcome[i] === Outcome.ok;
+  const isShown = (effect: Effect) => hasReadValue && effect.data === operations.data[i];
+
+  // Of a multi, a server has to undo the parts before the one that fails.
+  const { ops = [], results = [] } = operations.extra[write]!;
+  const undone = ops.filter(({ op }, at) => op !== "check" && (results[at] ?? "OK") === "OK");
+
+  return effects.some(
+    (effect, at) => concerns(effect, subject) && (at < undone.length || isShown(effect)),
+  );
+}
+
+function concerns({ kind, path, unnumbered }: Effect, subject: Subject): boolean {
+  if (subject.aspect === "znode") {
+    return path === (unnumbered ? withoutNumber(subject.path) : subject.path);
+  }
+  return (kind === "create" || kind === "delete") && parentOf(path) === subject.path;
+}

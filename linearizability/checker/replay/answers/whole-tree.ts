@@ -1,0 +1,921 @@
+/**
+ * Rules 4 and 5 of docs/evidence/history-checker.md: applies every write in zxid order to the
+ * reference tree (the model of ZooKeeper in `spec/models`), and compares every read with the tree
+ * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of
+ * the Stat. If there are logs, each logged txn must match its request too.
+ *
+ * `i` is the index of an operation in the history, and -1 for a txn that no recorded client
+ * requested. `row` is an index into the timeline, which has all writes in zxid order.
+ */
+
+import { type Caller, may, shownAcl } from "../../../../spec/models/permissions.ts";
+import type { Change } from "../../../../spec/models/znode-tree.ts";
+import {
+  type ClientStat,
+  type ModelNode,
+  type Outcome,
+  parentOf,
+  type Stamp,
+  type Write,
+  ZnodeTree,
+} from "../../../../spec/models/znode-tree.ts";
+import { type Acl, formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { ErrorCode, errorName } from "../../../../src/common/protocol/error-codes.ts";
+import { OpCode, opName, Perms } from "../../../../src/common/protocol/opcodes.ts";
+import type { Txn } from "../../../../src/common/protocol/txn.ts";
+import type { History } from "../../../history/history.ts";
+import {
+  Outcome as Ended,
+  isOfKeeper,
+  isSubtreeRead,
+  Op,
+  STAT_WIDTH,
+  StatOffset,
+} from "../../../history/operations.ts";
+import { recordedValue, sizeOfValue } from "../../../history/values.ts";
+import { describeDifference, quote } from "../../findings/describe.ts";
+import type { Findings } from "../../findings/violation.ts";
+import { effectsOf } from "../requests/effects.ts";
+import {
+  isForLogins,
+  isUnderstood,
+  isUnderstoodInRequest,
+  type Logins,
+} from "../requests/logins.ts";
+import { isFailedMulti, requestOf, writeOf } from "../requests/model-writes.ts";
+import { BEYOND_MODEL, Fate, type Timeline } from "../timeline/timeline.ts";
+import type { WatchedChanges } from "../watches/watched-changes.ts";
+import {
+  childOf,
+  differenceOfKeeperRead,
+  differenceOfKeeperTxn,
+  planKeeperMulti,
+} from "./keeper.ts";
+import { listsOwned, sameNames } from "./lists.ts";
+import { differenceOfSubtreeRead } from "./subtree-reads.ts";
+import { UncertainZnodes } from "./uncertain-znodes.ts";
+import {
+  blameKeeperRead,
+  blameRead,
+  blameWrite,
+  subjectOfWrite,
+  type WriteFault,
+} from "./violated-property.ts";
+
+/** After this many differences the replay stops, since the trees have diverged. */
+const MAX_DIFFERENCES = 50;
+
+const NO_EFFECT: Outcome = { err: null };
+
+/** Errors that a read cannot return. */
+const WRITE_ONLY_ERRORS: ReadonlySet<string> = new Set([
+  "NODEEXISTS",
+  "BADVERSION",
+  "NOTEMPTY",
+  "NOCHILDRENFOREPHEMERALS",
+]);
+
+/**
+ * Replays the timeline, and reports wrong answers to `findings`. Returns false if the replay
+ * stopped early, at a gap in the logs or after too many differences.
+ * @param reads the answered reads, sorted by their zxid
+ * @param watched collects the changes of watched paths, for the check of watches
+ */
+export function replayTree(
+  history: History,
+  timeline: Timeline,
+  reads: Int32Array,
+  watched: WatchedChanges,
+  findings: Findings,
+  settings: ReplaySettings,
+): boolean {
+  return new Replay(history, timeline, watched, findings, settings).run(reads);
+}
+
+/** The settings of the servers, as far as they affect answers. */
+export interface ReplaySettings {
+  readonly juteMaxBuffer: number;
+  readonly localSessions: boolean;
+
+  /** The settings for ACLs and quotas; undefined if permissions are not judged. */
+  readonly access: Omit<Caller, "ids"> | undefined;
+  readonly logins: Logins;
+
+  /** Errors of writes that are believed, whoever the caller is. */
+  readonly believed: ReadonlySet<string>;
+
+  /** The znode below which the run stayed in a shared ensemble. The rest of the tree is unknown. */
+  readonly root: string | undefined;
+}
+
+class Replay {
+  readonly #history: History;
+  readonly #timeline: Timeline;
+  readonly #watched: WatchedChanges;
+  readonly #findings: Findings;
+  readonly #settings: ReplaySettings;
+  readonly #tree = new ZnodeTree();
+
+  /** Handles the znodes whose state is uncertain; only in black-box mode. */
+  readonly #uncertainZnodes: UncertainZnodes | null;
+
+  /** The ids of the sessions whose clients were recorded. */
+  readonly #recorded: ReadonlySet<bigint>;
+
+  #differences = 0;
+
+  /**
+   * Znodes with a reported violation. They get no second one, since one wrong answer often causes
+   * others.
+   */
+  readonly #blamed = new Set<string>();
+
+  /** Znodes that may exist on the servers and not in the reference tree, or the other way round. */
+  readonly #diverged = new Set<string>();
+
+  /** The last operation that differed from the reference tree. */
+  #wrongOp = -1;
+
+  constructor(
+    history: History,
+    timeline: Timeline,
+    watched: WatchedChanges,
+    findings: Findings,
+    settings: ReplaySettings,
+  ) {
+    this.#history = history;
+    this.#timeline = timeline;
+    this.#watched = watched;
+    this.#findings = findings;
+    this.#settings = settings;
+    this.#recorded = new Set(
+      history.connections
+        .map(({ session }) => BigInt.asIntN(64, BigInt(session)))
+        .filter((id) => id !== 0n),
+    );
+    this.#tree.sizeOf = sizeOfValue;
+    this.#uncertainZnodes =
+      timeline.txn === null ? new UncertainZnodes(history, timeline, this.#tree) : null;
+  }
+
+  /** `reads`: indices of reads, sorted by zxid. */
+  run(reads: Int32Array): boolean {
+    const { zxids, count, orderedAt, completeUntil } = this.#timeline;
+    let next = 0;
+    for (let row = 0; row <= count; row++) {
+      const zxid = row < count ? zxids[row]! : Number.POSITIVE_INFINITY;
+
+      // The reads with a smaller zxid have seen the tree as it is before this write.
+      for (; next < reads.length && orderedAt[reads[next]!]! < zxid; next++) {
+        if (orderedAt[reads[next]!]! <= completeUntil) this.#checkRead(reads[next]!);
+      }
+
+      if (row === count || zxid > completeUntil || this.#differences > MAX_DIFFERENCES) break;
+      this.#replayRow(row, zxid);
+    }
+
+    return completeUntil === Number.POSITIVE_INFINITY && this.#differences <= MAX_DIFFERENCES;
+  }
+
+  /** Applies the write in one row of the timeline, and checks its txn and its answer. */
+  #replayRow(row: number, zxid: number): void {
+    const { op, session, time } = this.#timeline;
+    const { operations } = this.#history;
+    const i = op[row]!;
+    const owner = operations.sessions.ids[session[row]!]! as SessionId;
+    const stamp = {
+      session: owner,
+      zxid,
+      time: time[row]!,
+      caller: i < 0 ? undefined : this.#callerOf(i),
+    };
+
+    // The answer about an uncertain znode cannot be predicted, so the tree adopts it.
+    if (this.#uncertainZnodes?.isUncertainWrite(i, zxid)) {
+      this.#checkOwnZxid(i, zxid);
+      this.#watched.record(zxid, this.#uncertainZnodes.force(i, stamp));
+      return;
+    }
+
+    // The request is replayed if possible, so that the reference tree decides the result
+    // independently of the server. Otherwise the logged txn is believed.
+    const txn = this.#timeline.txn?.(row) ?? null;
+    if (txn !== null && operations.op[i] === Op.keeperMulti && !this.#isBeyondModel(i)) {
+      this.#replayKeeperMulti(i, txn, stamp);
+      return;
+    }
+
+    let write: Write | null = null;
+    if (i >= 0 && !this.#isBeyondModel(i)) {
+      write = requestOf(operations, i);
+    } else if (txn !== null) {
+      write = writeOf(txn);
+    }
+    if (write === null || (i < 0 && this.#isUnrelatedWrite(write, owner))) return;
+
+    // These checks need the tree as it is before the write.
+    const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
+    if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
+    if (
+      txn?.body.type === OpCode.deleteContainer &&
+      !this.#tree.isRemovable(txn.body.path, txn.time)
+    ) {
+      this.#reportImpossibleTxn(
+        txn,
+        `${txn.body.path} is neither a container that was emptied nor past its time to live`,
+        zxid,
+      );
+    }
+
+    const outcome = this.#tree.write(write, stamp);
+    if (this.#tree.changes.length > 0)
+      this.#watched.record(zxid, inOrderOf(txn, this.#tree.changes));
+    if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
+
+    // Without a request there is no answer to compare, but the txn must at least be applicable.
+    if (i < 0) {
+      if (txn !== null && hasFailed(outcome))
+        this.#reportImpossibleTxn(txn, describeOutcome(outcome), zxid);
+      return;
+    }
+
+    if (txn === null || this.#checkTxn(i, txn, outcome)) {
+      this.#uncertainZnodes?.recordCertainWrite(i, zxid);
+      if (this.#timeline.fate[i] === Fate.ordered) this.#checkReply(i, outcome);
+    }
+    if (this.#wrongOp === i) this.#diverge(i, zxid);
+  }
+
+  /** Applies the ordinary writes that a keeperMulti amounts to, and checks its txn and answer. */
+  #replayKeeperMulti(i: number, txn: Txn, stamp: Stamp): void {
+    const ops = this.#history.operations.extra[i]!.keeperOps!;
+    const { writes, outcome } = planKeeperMulti(this.#tree, ops, stamp);
+    const difference = differenceOfKeeperTxn(writes, txn);
+
+    // The tree follows even a wrong txn, so that the answers after it are not blamed as well.
+    // Permissions and quotas were checked for the plan.
+    const logged = difference === null ? null : writeOf(txn);
+    const planned = difference === null ? writes : [];
+    const write: Write = logged ?? { op: "multi", ops: planned };
+    this.#checkOwner(write, txn, stamp.session, i, stamp.zxid);
+    this.#tree.write(write, { ...stamp, caller: undefined });
+    if (this.#tree.changes.length > 0) this.#watched.record(stamp.zxid, this.#tree.changes);
+
+    if (!this.#checkTxn(i, txn, outcome)) return;
+
+    if (difference !== null) {
+      this.#reportWrongWrite(
+        i,
+        difference.expected,
+        `${difference.actual}, as the logs show`,
+        "C3",
+      );
+    } else if (this.#timeline.fate[i] === Fate.ordered) {
+      this.#checkMulti(i, outcome.results ?? []);
+    }
+  }
+
+  /**
+   * Called when the servers have done something other than the reference tree. Marks the affected
+   * znodes, so that answers that follow from what the servers did are not reported as well.
+   */
+  #diverge(i: number, zxid: number): void {
+    for (const effect of effectsOf(this.#history.operations, i)) {
+      this.#blamed.add(effect.path);
+      this.#timeline.uncertain.add(effect, zxid);
+      if (effect.kind !== "create" && effect.kind !== "delete") continue;
+      this.#blamed.add(parentOf(effect.path));
+      this.#diverged.add(effect.path);
+    }
+  }
+
+  /** Whether a write comes from another user of a shared ensemble, outside the run's znodes. */
+  #isUnrelatedWrite(write: Write, owner: SessionId): boolean {
+    const { root } = this.#settings;
+    return (
+      root !== undefined &&
+      !this.#recorded.has(owner) &&
+      !("path" in write && write.path.startsWith(`${root}/`))
+    );
+  }
+
+  /**
+   * The caller for permission checks. It is undefined if the recorded logins do not decide the ACLs
+   * in the request, or those of the znodes that it concerns.
+   */
+  #callerOf(i: number): Caller | undefined {
+    const { access, logins } = this.#settings;
+    const ids = access && logins.idsOf(i);
+    if (ids === undefined) return undefined;
+
+    const { path, extra } = this.#history.operations;
+    const { keeperOps, ops = keeperOps ?? [] } = extra[i]!;
+    const isDecided = (named: string) => isUnderstood(this.#tree.nodes.get(named)?.acl);
+
+    const named = [path[i]!, ...ops.map(({ args }) => args.path)];
+    const isKnown =
+      isUnderstoodInRequest(this.#requestedAcl(i)) &&
+      named.every((one) => isDecided(one) && isDecided(parentOf(one))) &&
+      this.#descendantsConcerned(i).every(isDecided);
+    return isKnown ? { ...access!, ids } : undefined;
+  }
+
+  /** The znodes below its path whose ACLs a request of ClickHouse Keeper depends on. */
+  #descendantsConcerned(i: number): string[] {
+    const { path, op, extra } = this.#history.operations;
+    const tree = this.#tree;
+
+    if (op[i] === Op.filteredList) {
+      return tree.children(path[i]!).map((name) => childOf(path[i]!, name));
+    }
+    if (op[i] === Op.listRecursive) return tree.subtree(path[i]!);
+
+    const removals = extra[i]!.keeperOps?.filter((part) => part.op === "removeRecursive") ?? [];
+    return removals.flatMap(({ args }) => tree.subtree(args.path));
+  }
+
+  /** Whether the operation failed for a reason that the reference tree cannot decide. */
+  #isBeyondModel(i: number): boolean {
+    const { outcome, err } = this.#history.operations;
+    if (outcome[i] !== Ended.fail) return false;
+    if (this.#settings.believed.has(err[i]!)) return true;
+    if (!BEYOND_MODEL.has(err[i]!)) return false;
+
+    const caller = this.#callerOf(i);
+    if (caller === undefined) return true;
+
+    // A server also refuses an ACL that becomes too long when its logins replace the `auth`
+    // entries.
+    const mayGrow = caller.ids.length > 0 && this.#requestedAcl(i).some(isForLogins);
+    return err[i] === "INVALIDACL" && mayGrow;
+  }
+
+  /** The entries of all ACLs in a request. */
+  #requestedAcl(i: number): readonly Acl[] {
+    const { op, extra } = this.#history.operations;
+    const { acl = [], keeperOps, ops = keeperOps ?? [] } = extra[i]!;
+
+    // For a getACL, the column has the answer.
+    if (op[i] === Op.getACL) return [];
+    return [...acl, ...ops.flatMap(({ args }) => ("acl" in args ? args.acl : []))];
+  }
+
+  /**
+   * Records that an operation was wrong. Returns true if it is the first for its znode, and is to
+   * be reported.
+   */
+  #recordWrongOp(i: number): boolean {
+    const path = subjectOfWrite(this.#history, i);
+    this.#wrongOp = i;
+    if (this.#blamed.has(path) || this.#diverged.has(parentOf(path))) return false;
+
+    this.#blamed.add(path);
+    this.#differences++;
+    return true;
+  }
+
+  // ---- writes
+
+  #checkReply(i: number, outcome: Outcome): void {
+    const { operations } = this.#history;
+    if (this.#isBeyondModel(i)) {
+      this.#findings.leaveOut("refusal");
+      return;
+    }
+    if (operations.op[i] === Op.multi) {
+      this.#checkMulti(i, outcome.results ?? []);
+      return;
+    }
+
+    if (operations.outcome[i] === Ended.fail) {
+      if (outcome.err !== operations.err[i]) {
+        this.#reportWrongWrite(i, outcome.err ?? "success", operations.err[i]!);
+      }
+      return;
+    }
+    if (outcome.err !== null) {
+      this.#reportWrongWrite(i, outcome.err, "success");
+      return;
+    }
+
+    if (operations.op[i] === Op.create && operations.created[i] !== outcome.path) {
+      this.#reportWrongWrite(i, outcome.path ?? "", operations.created[i] ?? "no path", "C10");
+      return;
+    }
+
+    const difference = this.#statDifference(i, outcome.stat ?? null);
+    if (difference !== null)
+      this.#reportWrongWrite(i, difference.expected, difference.actual, "C10");
+  }
+
+  /**
+   * Whatever the state before a write was, the Stat in its answer must contain the write's zxid.
+   */
+  #checkOwnZxid(i: number, zxid: number): void {
+    const { operations } = this.#history;
+    const at = operations.stat[i]! * STAT_WIDTH;
+    const isValue = operations.op[i] === Op.setData || operations.op[i] === Op.create;
+    if (at < 0 || !isValue || operations.outcome[i] !== Ended.ok) return;
+
+    const hasWrongCzxid =
+      operations.op[i] === Op.create && operations.stats[at + StatOffset.czxid] !== zxid;
+    const name = hasWrongCzxid ? "czxid" : "mzxid";
+    const found = operations.stats[at + StatOffset[name]]!;
+    if (found === zxid) return;
+
+    this.#reportWrongWrite(
+      i,
+      `${name} ${formatField(name, zxid)}`,
+      `${name} ${formatField(name, found)}`,
+      "C10",
+    );
+  }
+
+  #checkMulti(i: number, outcomes: readonly Outcome[]): void {
+    const { operations } = this.#history;
+    const results = operations.extra[i]!.results ?? [];
+    const codes = outcomes.map(({ err }): string => err ?? "OK");
+    const shouldFail = outcomes.some(({ err }) => err !== null);
+
+    if (operations.outcome[i] === Ended.fail) {
+      const reported = results.map((result) => (typeof result === "string" ? result : "OK"));
+      const isCulprit = operations.err[i] === codes.find((code) => code !== "OK");
+      const same = isCulprit && (reported.length === 0 || reported.join() === codes.join());
+      const actual = isCulprit && reported.length > 0 ? reported.join(", ") : operations.err[i]!;
+      if (!shouldFail || !same) this.#reportWrongWrite(i, codes.join(", "), actual, "C3");
+      return;
+    }
+    if (shouldFail) {
+      this.#reportWrongWrite(i, codes.join(", "), "success", "C3");
+      return;
+    }
+
+    for (const [at, outcome] of outcomes.entries()) {
+      const result = results[at];
+      if (result === undefined || typeof result === "string") continue;
+      if (result.path !== undefined && result.path !== outcome.path) {
+        this.#reportWrongWrite(i, outcome.path ?? "", result.path, "C3");
+        return;
+      }
+      if (
+        result.stat?.version !== undefined &&
+        outcome.stat !== undefined &&
+        result.stat.version !== outcome.stat.version
+      ) {
+        const { keeperOps, ops = keeperOps! } = operations.extra[i]!;
+        const describe = (version: number) => `version ${version} of ${ops[at]!.args.path}`;
+        const expected = describe(outcome.stat.version);
+        this.#reportWrongWrite(i, expected, describe(result.stat.version), "C3");
+        return;
+      }
+    }
+  }
+
+  /** `hint` is the id of the violated property: C1 result, C3 multi, C10 version or name. */
+  #reportWrongWrite(
+    i: number,
+    expected: string,
+    actual: string,
+    hint: "C1" | "C3" | "C10" = "C1",
+  ): void {
+    if (!this.#recordWrongOp(i)) return;
+    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, actual, hint));
+  }
+
+  /**
+   * Checks that the logged txn is the result of the request at its position in the order. Returns
+   * false if it is not.
+   */
+  #checkTxn(i: number, txn: Txn, outcome: Outcome): boolean {
+    const { operations } = this.#history;
+    const isLoggedAsError = txn.body.type === OpCode.error || isFailedMulti(txn);
+    if (this.#isBeyondModel(i)) return isLoggedAsError || operations.outcome[i] !== Ended.fail;
+
+    const shouldFail = hasFailed(outcome);
+    let difference: [expected: string, actual: string] | null = null;
+    if (shouldFail !== isLoggedAsError) {
+      difference = [
+        describeOutcome(outcome),
+        isLoggedAsError ? operations.err[i] || "an error" : "success",
+      ];
+    } else if (!isLoggedAsError) {
+      difference = this.#txnDifference(i, txn, outcome);
+    } else if (
+      txn.body.type === OpCode.error &&
+      outcome.err !== null &&
+      txn.body.err !== ErrorCode[outcome.err]
+    ) {
+      difference = [outcome.err, errorName(txn.body.err)];
+    }
+
+    if (difference === null) return true;
+    if (!this.#recordWrongOp(i)) return false;
+
+    const [expected, actual] = difference;
+    let hint: WriteFault = "Z1";
+    if (operations.op[i] === Op.multi || operations.op[i] === Op.keeperMulti) {
+      hint = "C3";
+    } else if (shouldFail !== isLoggedAsError) {
+      hint = "C1";
+    } else if (expected.startsWith("version ") || expected.startsWith("/")) {
+      hint = "C10";
+    }
+
+    // The client may have been told something else, or nothing.
+    const logged = hint === "Z1" ? actual : `${actual}, as the logs show`;
+    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, logged, hint));
+    return false;
+  }
+
+  /** Compares a successful txn with its request. Returns the expected and the logged value. */
+  #txnDifference(i: number, { body }: Txn, outcome: Outcome): [string, string] | null {
+    const { operations } = this.#history;
+    if (body.type === OpCode.setData) {
+      if (body.version !== outcome.stat?.version) {
+        return [`version ${outcome.stat?.version}`, `version ${body.version}`];
+      }
+      if (recordedValue(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(recordedValue(body.data))];
+      }
+    }
+
+    if (body.type === OpCode.create || body.type === OpCode.create2) {
+      if (body.path !== outcome.path) return [outcome.path ?? "", body.path];
+      if (recordedValue(body.data) !== operations.data[i]) {
+        return [quote(operations.data[i]!), quote(recordedValue(body.data))];
+      }
+    }
+    return null;
+  }
+
+  // ---- sessions
+
+  /**
+   * Checks that a session is created only once, and writes only between its creation and its end.
+   */
+  #checkOwner(write: Write, txn: Txn, owner: SessionId, i: number, zxid: number): void {
+    const { sessions } = this.#tree;
+
+    if (write.op === "createSession") {
+      if (sessions.has(owner)) {
+        this.#reportSessionViolation(
+          "S1 sessions are transactions",
+          "session created twice",
+          owner,
+          i,
+          zxid,
+        );
+      }
+      return;
+    }
+
+    // If txns are missing, the session may have been created by one of them.
+    if (sessions.has(owner) || owner === 0n || !this.#timeline.complete) return;
+
+    // A session may be closed twice, by its client and by expiry at the same time.
+    if (txn.type === OpCode.error || isFailedMulti(txn) || write.op === "closeSession") return;
+
+    // A local session may write anything but ephemeral nodes; rule 11 checks that it was not
+    // closed.
+    const createsEphemeral = write.op === "create" && String(write.mode).startsWith("ephemeral");
+    if (this.#settings.localSessions && !createsEphemeral) return;
+
+    this.#reportSessionViolation(
+      "S3 expiry is final",
+      "write after the session's end",
+      owner,
+      i,
+      zxid,
+    );
+  }
+
+  #reportSessionViolation(
+    property: "S1 sessions are transactions" | "S3 expiry is final",
+    anomaly: string,
+    owner: SessionId,
+    i: number,
+    zxid: number,
+  ): void {
+    const session = this.#history.operations.sessions.text(owner);
+    const what = property.startsWith("S1")
+      ? `creates the session ${session}. But that session exists already`
+      : `is a write of the session ${session}. But that session had already ended`;
+
+    this.#findings.add({
+      property,
+      rule: "10 sessions",
+      anomaly,
+      summary: `Transaction ${formatZxid(zxid as Zxid)} ${what}.`,
+      ops: i < 0 ? [] : [i],
+      line: i < 0 ? -1 : this.#history.operations.completeLine[i]!,
+      zxid,
+    });
+  }
+
+  /** Checks that a closeSession txn lists the ephemeral nodes that the session owns. */
+  #checkClose(owned: readonly string[], { body, sessionId }: Txn, zxid: number): void {
+    if (body.type !== OpCode.closeSession || body.paths === null) return;
+    if (listsOwned(body.paths, owned, this.#settings.juteMaxBuffer)) return;
+
+    const { expected, actual } = describeDifference(owned, body.paths);
+    this.#findings.add({
+      property: "S4 a close deletes exactly the session's ephemerals",
+      rule: "10 sessions",
+      anomaly: "close deletes the wrong nodes",
+      summary:
+        `When the session ${this.#history.operations.sessions.text(sessionId)} ended, the ` +
+        `servers deleted the wrong ephemeral nodes. Transaction ${formatZxid(zxid as Zxid)} ` +
+        `lists ${actual}. But the session owned ${expected}.`,
+      expected,
+      actual,
+      ops: [],
+      line: -1,
+      zxid,
+    });
+  }
+
+  /** Reports a txn that was logged as successful, but that the reference tree cannot apply. */
+  #reportImpossibleTxn({ zxid, body }: Txn, reason: string, at: number): void {
+    this.#differences++;
+    this.#findings.add({
+      property: "Z1 integrity",
+      rule: "4 replay",
+      anomaly: "transaction that cannot be applied",
+      summary:
+        `The servers committed transaction ${formatZxid(zxid)} (${opName(body.type)}). But ` +
+        `after the transactions before it, it should have failed: ${reason}.`,
+      ops: [],
+      line: -1,
+      zxid: at,
+    });
+  }
+
+  // ---- reads
+
+  /** Compares the answer to a read with the reference tree, which is at the read's zxid. */
+  #checkRead(i: number): void {
+    const { operations } = this.#history;
+    if (isOfKeeper(operations.op[i]!) || isSubtreeRead(operations.op[i]!)) {
+      this.#checkUncommonRead(i);
+      return;
+    }
+
+    const err = operations.err[i]!;
+    if (WRITE_ONLY_ERRORS.has(err)) {
+      this.#reportWrongRead(i, "an answer that a read can have", err);
+      return;
+    }
+
+    const path = operations.path[i]!;
+    if (err === "" || err === "NOAUTH") this.#checkPermission(i, path, err);
+    if (err !== "" && err !== "NONODE") return;
+
+    if (this.#uncertainZnodes?.isUncertainRead(i)) {
+      const difference = this.#uncertainZnodes.judgeRead(i);
+      if (difference !== null) this.#reportWrongRead(i, difference.expected, difference.actual);
+      return;
+    }
+
+    const node = this.#tree.nodes.get(path);
+    if (node === undefined || err !== "") {
+      if (node !== undefined) {
+        this.#reportWrongRead(i, `a node with ${this.#describeNode(path)}`, "NONODE");
+      } else if (err === "") {
+        this.#reportWrongRead(i, "NONODE", this.#describeRead(i));
+      }
+      return;
+    }
+
+    if (operations.op[i] === Op.getData && operations.data[i] !== node.data) {
+      const expected = `${quote(node.data)}, ${this.#describeNode(path)}`;
+      this.#reportWrongRead(i, expected, this.#describeRead(i));
+      return;
+    }
+    if (operations.op[i] === Op.getChildren && !this.#isListOf(i, node)) {
+      const { expected, actual } = describeDifference(
+        [...node.children],
+        operations.extra[i]!.children ?? [],
+      );
+      this.#reportWrongRead(i, expected, actual);
+      return;
+    }
+
+    if (this.#isStatOf(i, node)) return;
+    const stat = this.#statDifference(i, this.#tree.stat(path));
+    if (stat !== null) this.#reportWrongRead(i, stat.expected, stat.actual);
+  }
+
+  /** Checks one of Keeper's reads, or a read of a subtree. */
+  #checkUncommonRead(i: number): void {
+    const { operations } = this.#history;
+    const tree = this.#tree;
+    const op = operations.op[i]!;
+    const caller = this.#callerOf(i);
+
+    // A recursive list leaves out the znodes that its client may not read.
+    const dependsOnCaller = op === Op.listRecursive && caller === undefined;
+    if (isSubtreeRead(op) && (this.#uncertainZnodes !== null || dependsOnCaller)) {
+      this.#findings.leaveOut("subtree read");
+      return;
+    }
+
+    const difference = isSubtreeRead(op)
+      ? differenceOfSubtreeRead(tree, operations, i, caller)
+      : (differenceOfKeeperRead(tree, operations, i, caller) ??
+        this.#statDifference(i, tree.stat(operations.path[i]!)));
+    if (difference === null || !this.#recordWrongOp(i)) return;
+
+    const { expected, actual } = difference;
+    this.#findings.add(blameKeeperRead(this.#history, this.#timeline, i, expected, actual));
+  }
+
+  /**
+   * Checks that a read was refused exactly if the ACL forbids it, and that getACL shows the ACL.
+   */
+  #checkPermission(i: number, path: string, err: string): void {
+    const { op, extra } = this.#history.operations;
+    const acl = this.#tree.nodes.get(path)?.acl;
+
+    // Most reads are of this kind, and need no look at the logins.
+    if (isOpenToReaders(acl) && err === "" && op[i] !== Op.getACL) return;
+
+    const caller = this.#callerOf(i);
+    if (caller === undefined) {
+      if (err !== "") this.#findings.leaveOut("refusal");
+      return;
+    }
+
+    const mayRead =
+      acl === undefined ||
+      (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
+    if (mayRead !== (err === "")) {
+      this.#reportWrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
+      return;
+    }
+
+    if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
+    const expected = describePermissions(acl);
+    const actual = describePermissions(extra[i]!.acl ?? []);
+    if (expected !== actual) this.#reportWrongRead(i, expected, actual);
+  }
+
+  #isListOf(i: number, node: ModelNode): boolean {
+    const { operations } = this.#history;
+    const { uncertain, orderedAt } = this.#timeline;
+    if (
+      this.#uncertainZnodes !== null &&
+      uncertain.affectsChildren(operations.path[i]!, orderedAt[i]!)
+    ) {
+      return this.#uncertainZnodes.fitsChildren(i, node);
+    }
+    return sameNames(operations.extra[i]!.children ?? [], node.children);
+  }
+
+  /**
+   * Whether the answer's Stat certainly matches the node. This is a fast path that allocates
+   * nothing; if it returns false, `#statDifference` decides.
+   */
+  #isStatOf(i: number, node: ModelNode): boolean {
+    const { operations } = this.#history;
+    const at = operations.stat[i]! * STAT_WIDTH;
+    const { stats } = operations;
+    if (at < 0) return true;
+
+    // The model counts only the creations of children; a client's cversion counts deletions too.
+    const children = node.children.size;
+    const cversion = node.cversion * 2 - children;
+    return (
+      node.owner === null &&
+      stats[at + StatOffset.ephemeralOwner] === 0 &&
+      node.mzxid === stats[at + StatOffset.mzxid] &&
+      node.czxid === stats[at + StatOffset.czxid] &&
+      node.pzxid === stats[at + StatOffset.pzxid] &&
+      node.version === stats[at + StatOffset.version] &&
+      cversion === stats[at + StatOffset.cversion] &&
+      node.aversion === stats[at + StatOffset.aversion] &&
+      children === stats[at + StatOffset.numChildren] &&
+      (node.data === null ? 0 : sizeOfValue(node.data)) === stats[at + StatOffset.dataLength] &&
+      node.ctime === stats[at + StatOffset.ctime] &&
+      node.mtime === stats[at + StatOffset.mtime]
+    );
+  }
+
+  #reportWrongRead(i: number, expected: string, actual: string): void {
+    if (!this.#recordWrongOp(i)) return;
+    this.#findings.add(blameRead(this.#history, this.#timeline, this.#tree, i, expected, actual));
+  }
+
+  #describeNode(path: string): string {
+    return describeStat(this.#tree.nodes.get(path)!);
+  }
+
+  #describeRead(i: number): string {
+    const { operations } = this.#history;
+    const stat = operations.statOf(i);
+    const data = operations.op[i] === Op.getData ? [quote(operations.data[i]!)] : [];
+    const fields = stat
+      ? [`version ${stat.version}`, `mzxid ${formatZxid(stat.mzxid as Zxid)}`]
+      : [];
+    return [...data, ...fields].join(", ") || "a node";
+  }
+
+  /** Returns the first field of the answer's Stat that differs. Unknown times are not compared. */
+  #statDifference(
+    i: number,
+    expected: ClientStat | null,
+  ): { expected: string; actual: string } | null {
+    const { operations } = this.#history;
+    const row = operations.stat[i]!;
+    if (row < 0 || expected === null) return null;
+
+    const { stats, sessions } = operations;
+    const at = row * STAT_WIDTH;
+
+    const differs = (field: Exclude<keyof typeof StatOffset, "ephemeralOwner">) => {
+      const wanted = expected[field];
+      const found = stats[at + StatOffset[field]]!;
+      if (wanted === found || Number.isNaN(wanted)) return null;
+      return {
+        expected: `${field} ${formatField(field, wanted)}`,
+        actual: `${field} ${formatField(field, found)}`,
+      };
+    };
+
+    const owner = sessions.ids[stats[at + StatOffset.ephemeralOwner]!]!;
+
+    if (owner !== expected.ephemeralOwner && !isContainerOrTtlOwner(owner)) {
+      return {
+        expected: `ephemeralOwner ${sessions.text(expected.ephemeralOwner)}`,
+        actual: `ephemeralOwner ${sessions.text(owner)}`,
+      };
+    }
+
+    const difference =
+      differs("czxid") ??
+      differs("mzxid") ??
+      differs("version") ??
+      differs("aversion") ??
+      differs("dataLength") ??
+      differs("ctime") ??
+      differs("mtime");
+    if (difference !== null) return difference;
+
+    // The remaining fields depend on the children, which may have changed unnoticed.
+    if (this.#timeline.uncertain.affectsChildren(operations.path[i]!, this.#timeline.orderedAt[i]!))
+      return null;
+    return differs("cversion") ?? differs("pzxid") ?? differs("numChildren");
+  }
+}
+
+function isOpenToReaders(acl: readonly Acl[] | undefined): boolean {
+  return acl?.some(({ scheme, perms }) => scheme === "world" && perms & Perms.READ) ?? false;
+}
+
+function describePermissions(acl: readonly { perms: number }[]): string {
+  return `permissions ${acl.map(({ perms }) => perms)}`;
+}
+
+/** Whether an ephemeralOwner marks a container or a TTL node. The model shows 0 for these. */
+function isContainerOrTtlOwner(owner: bigint): boolean {
+  const top = BigInt.asUintN(64, owner) >> 56n;
+  return top === 0xffn || BigInt.asUintN(64, owner) === 1n << 63n;
+}
+
+function hasFailed({ err, results }: Outcome): boolean {
+  return err !== null || (results ?? []).some((result) => result.err !== null);
+}
+
+function describeOutcome(outcome: Outcome = NO_EFFECT): string {
+  if (outcome.results !== undefined) {
+    return outcome.results.map(({ err }) => err ?? "OK").join(", ");
+  }
+  return outcome.err ?? outcome.path ?? "success";
+}
+
+function describeStat({
+  version,
+  mzxid,
+}: {
+  readonly version: number;
+  readonly mzxid: number;
+}): string {
+  return `version ${version}, mzxid ${formatZxid(mzxid as Zxid)}`;
+}
+
+function formatField(field: string, value: number): string {
+  return field.endsWith("zxid") ? formatZxid(value as Zxid) : String(value);
+}
+
+/**
+ * Sorts the changes of a closeSession like the paths in its txn. The nodes may be deleted in any
+ * order, and servers use the order of that list.
+ */
+function inOrderOf(txn: Txn | null, changes: readonly Change[]): readonly Change[] {
+  if (txn?.body.type !== OpCode.closeSession || txn.body.paths === null) return changes;
+
+  const ranks = new Map(txn.body.paths.map((path, at) => [path, at]));
+  // The change of a parent follows the deletion of its child.
+  const rankOf = (at: number) =>
+    ranks.get(changes[changes[at]!.kind === "deleted" ? at : at - 1]!.path) ?? ranks.size;
+  return [...changes.keys()].sort((a, b) => rankOf(a) - rankOf(b)).map((at) => changes[at]!);
+}

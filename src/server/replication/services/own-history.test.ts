@@ -1,0 +1,38 @@
+import { expect, test } from "vitest";
+import type { Relation } from "../../../../spec/ensemble/histories.ts";
+import type { RecoveredFact } from "../../persistence/storage-facts.ts";
+import { OwnHistory, type OwnHistoryOptions } from "./own-history.ts";
+import type { IntroducedLearner } from "./role-services.ts";
+
+const IDENTITY = { id: "00000000000000ab", proposedIn: null };
+
+/** A learner of an ensemble with an id, none of whose txns this server can look up. */
+const LEARNER = {
+  identity: IDENTITY,
+  historyEnd: { origin: "ensemble", lastTxn: null, lastChange: null },
+} as unknown as IntroducedLearner;
+
+type Happening = "gets an id" | "recovers" | "is accepted";
+
+test.for<[Happening[], Relation]>([
+  [["gets an id", "recovers"], "shared"],
+  [["gets an id", "recovers", "recovers"], "shared"],
+  [["recovers"], "unproven"],
+  [["recovers", "gets an id"], "unproven"],
+  [["recovers", "gets an id", "recovers"], "unproven"],
+  [["recovers", "gets an id", "is accepted"], "shared"],
+])("for a server that %s, the history of a learner is %s", ([happenings, expected]) => {
+  const epochs = { identity: null as typeof IDENTITY | null };
+  const options = { config: { standalone: false }, storage: { epochs } };
+  const history = new OwnHistory(options as unknown as OwnHistoryOptions);
+
+  for (const happening of happenings) {
+    if (happening === "gets an id") epochs.identity = IDENTITY;
+    if (happening === "recovers") history.recovered({ lastZxid: 5 } as RecoveredFact);
+    if (happening === "is accepted") history.accepted();
+  }
+
+  const relations: Relation[] = [];
+  history.compare(LEARNER, (relation) => relations.push(relation));
+  expect(relations).toEqual([expected]);
+});
