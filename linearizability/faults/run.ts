@@ -334,6 +334,9 @@ async function injectFaults(
     say,
   };
 
+  // If no other fault is to come, there is no reason to help the program through its start.
+  if (program && nemeses.length === 1) program.faults.sparesParents = false;
+
   // A program registers and creates its parents at once, so this fault must be there before it.
   const { holdMs, restMs } = plan;
   const opening = nemeses.includes(loseAnswers) && tryToInject(injector, loseAnswers, holdMs);

@@ -81,6 +81,9 @@ export interface TapOptions {
   /** Called for each operation that the client sends. */
   requested?(operation: Operation): void;
 
+  /** Called for each operation that is answered with an error. */
+  refused?(operation: Operation, err: string): void;
+
   /**
    * Called before an answer is recorded; `result` is null after an error. If the callee ends the
    * connection, the answer is lost.
@@ -266,6 +269,7 @@ export class ConnectionTap implements Tap {
       err === ErrorCode.OK ? request.answers(frame) : request.operations.map(() => failure(err));
 
     for (const [index, answer] of answers.entries()) {
+      if (answer.kind !== "ok") this.#options.refused?.(request.operations[index]!, answer.err);
       const result = answer.kind === "ok" ? answer.res : null;
       this.#options.answering?.(request.operations[index]!, result);
     }

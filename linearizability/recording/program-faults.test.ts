@@ -29,13 +29,16 @@ test("a registration loses its answer at the start, and again after the first ex
   expect(["/members/1", "/members/1"].map(loses)).toEqual([true, false]);
 });
 
-test("three retries are enough to create a node with any number of parents", () => {
+test("a create with its missing parents loses one answer, that of the node itself", () => {
   const faults = new ProgramFaults();
+  const loses = creating(faults, "persistent");
   faults.loseAnswers();
 
-  const parents = ["/a", "/a/b", "/a/b/c", "/a/b/c/d"];
-  expect(parents.filter(creating(faults, "persistent"))).toEqual(["/a", "/a/b"]);
-  expect(creating(faults, "ephemeral")("/a/b/c/d/me")).toBe(true);
+  faults.refused(
+    { op: "create", args: { path: "/a/b/c", data: "", mode: "persistent" } },
+    "NONODE",
+  );
+  expect(["/a", "/a/b", "/a/b/c", "/other"].filter(loses)).toEqual(["/a/b/c", "/other"]);
 });
 
 test("a session counts while it reconnects, but not after its close", () => {

@@ -29,12 +29,6 @@ interface Ephemeral {
   isContended: boolean;
 }
 
-/**
- * A library creates a node and its missing parents in one call, which it usually retries three
- * times. So only this many parents of a node lose their answers.
- */
-const MAX_LOST_PARENTS = 2;
-
 export class ProgramFaults {
   readonly connections = new Set<LiveConnection>();
 
@@ -43,6 +37,13 @@ export class ProgramFaults {
 
   /** Set by the nemesis expire-session, when it is through all sessions. */
   hasExpiredAll = false;
+
+  /**
+   * If a create finds no parent, a library creates the parents and tries again, all in one call.
+   * Several lost answers in one call use up its retries, and end every program with one of
+   * Curator's locks at its start. So these parents usually keep their answers.
+   */
+  sparesParents = true;
 
   /** By id: the sessions that were not closed, and until when each can outlast its connection. */
   readonly #sessions = new Map<string, ProgramSession & { untilMs: number }>();
@@ -57,7 +58,9 @@ export class ProgramFaults {
   readonly #losesNext = new Map<string, boolean>();
   #losesNewKinds = false;
   #lostAnswerAtMs = Number.NEGATIVE_INFINITY;
-  readonly #lostParents = new Set<string>();
+
+  /** The paths of creates that have found no parent, and have not been sent again yet. */
+  readonly #awaitingParents = new Set<string>();
 
   // ---- lost answers
 
@@ -68,7 +71,6 @@ export class ProgramFaults {
   loseAnswers(): void {
     for (const kind of this.#losesNext.keys()) this.#losesNext.set(kind, true);
     this.#losesNewKinds = true;
-    this.#lostParents.clear();
   }
 
   /** The known kinds keep their turn, however late they come again. */
@@ -98,21 +100,22 @@ export class ProgramFaults {
     const changesTree = isWrite(Op[operation.op]) && operation.op !== "closeSession";
     const setsWatch = "watch" in operation.args && operation.args.watch;
     if (!changesTree && !setsWatch) return false;
+    if (this.sparesParents && this.#createsMissingParent(operation)) return false;
 
     const kind = partsOf(operation).map(kindOf).join();
     const loses = this.#losesNext.get(kind) ?? this.#losesNewKinds;
     this.#losesNext.set(kind, false);
-    if (!loses) return false;
+    if (loses) this.#lostAnswerAtMs = performance.now();
+    return loses;
+  }
 
-    const parent = parentCreatedBy(operation);
-    if (parent !== null) {
-      const above = [...this.#lostParents].filter((path) => parent.startsWith(`${path}/`));
-      if (above.length >= MAX_LOST_PARENTS) return false;
-      this.#lostParents.add(parent);
-    }
+  #createsMissingParent({ op, args }: Operation): boolean {
+    if (op !== "create") return false;
+    return [...this.#awaitingParents].some((path) => path.startsWith(`${args.path}/`));
+  }
 
-    this.#lostAnswerAtMs = performance.now();
-    return true;
+  refused({ op, args }: Operation, err: string): void {
+    if (op === "create" && err === "NONODE") this.#awaitingParents.add(args.path);
   }
 
   // ---- sessions
@@ -167,9 +170,11 @@ export class ProgramFaults {
     return connection === undefined ? null : { ...connection, owns: path ?? null };
   }
 
-  /** A node that is being deleted is no longer held, and the answer may never come. */
   requested(operation: Operation): void {
     for (const { op, args } of partsOf(operation)) {
+      if (op === "create") this.#awaitingParents.delete(args.path);
+
+      // A node that is being deleted is no longer held, and the answer may never come.
       if (op === "delete") this.#ephemerals.delete(args.path);
     }
   }
@@ -194,12 +199,6 @@ export class ProgramFaults {
       }
     }
   }
-}
-
-/** The path of a create that looks like that of a parent: a lasting node without data. */
-function parentCreatedBy({ op, args }: Operation): string | null {
-  if (op !== "create" || args.data) return null;
-  return args.mode === "persistent" || args.mode === "container" ? args.path : null;
 }
 
 function partsOf(operation: Operation): readonly (Operation | KeeperOperation)[] {

@@ -59,6 +59,7 @@ export class ProgramRecorder {
         faults.connected(live);
       },
       requested: (operation) => faults.requested(operation),
+      refused: (operation, err) => faults.refused(operation, err),
       answering: (operation, result) => {
         faults.answered(live!.session, operation, result);
         if (result !== null && faults.losesAnswerTo(operation)) refuse();

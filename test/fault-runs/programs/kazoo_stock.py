@@ -9,7 +9,7 @@ import sys
 import time
 
 from kazoo.client import KazooClient
-from kazoo.exceptions import ConnectionLoss, SessionExpiredError
+from kazoo.exceptions import ConnectionLoss, NoNodeError, SessionExpiredError
 
 PATIENCE_SECONDS = 30
 
@@ -44,7 +44,11 @@ def queue():
         insist(lambda: producer.put(b"item"))
         while insist(producer.__len__) > 0:
             if insist(lambda: consumer.get(timeout=1)) is not None:
-                insist(consumer.consume)
+                try:
+                    insist(consumer.consume)
+                except NoNodeError:
+                    # The item or its lock is gone, but this object would return it for ever.
+                    consumer = second.LockingQueue("/queue")
         yield
 
 
