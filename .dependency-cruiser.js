@@ -17,7 +17,7 @@ const SERVER_PACKAGES = {
   "src/common/protocol": [],
   "src/server/tree/store": [],
   "src/server/tree": [],
-  "src/server/persistence": ["hysnappy", "snappyjs", "zlib"],
+  "src/server/persistence": ["hysnappy", "zlib"],
   "src/server/sessions": [],
   "src/server/config/ensemble": [],
   "src/server/config": [],

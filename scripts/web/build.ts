@@ -26,7 +26,6 @@ const SHIMS: Readonly<Record<string, string>> = {
   "node:crypto": "crypto.ts",
   "node:diagnostics_channel": "diagnostics-channel.ts",
   hysnappy: "snappy.ts",
-  snappyjs: "snappy.ts",
 };
 
 /** Resolves Node's modules for a browser. The prefix \0 marks a module that is no file. */

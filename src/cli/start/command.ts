@@ -7,11 +7,11 @@
  * because the same would happen again.
  */
 
+import { type ChildProcess, fork } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { createInterface } from "node:readline";
-import { execa, type Subprocess } from "execa";
 import { makeDirectory } from "../../host/disk/directories.ts";
 import { lockDirectories } from "../../host/disk/directory-lock.ts";
 import { StartError } from "../../host/start-error.ts";
@@ -40,7 +40,7 @@ const STOP_TIMEOUT_MS = 10_000;
 /** The latest process of one server. */
 interface RunningMember {
   readonly plan: MemberPlan;
-  readonly child: Pick<Subprocess, "pid" | "kill">;
+  readonly child: ChildProcess;
   running: boolean;
 }
 
@@ -90,35 +90,28 @@ class Ensemble {
 
   #startMember(plan: MemberPlan): RunningMember {
     const launcher = process.argv[1] as string;
-    const child = execa(
-      process.execPath,
-      [...memoryFlags(), launcher, "server", join(plan.directory, "zoo.cfg")],
-      {
-        // Through the IPC channel, a server notices when this process ends for any reason.
-        ipc: true,
-        cleanup: false,
-        // `#stop` has its own time limit, and reports it.
-        forceKillAfterDelay: false,
-        stdin: "ignore",
-        buffer: false,
-        reject: false,
-        // This process has built the checkout already.
-        env: { ZOETROPE_SKIP_BUILD: "1" },
-      },
-    );
+
+    // Through the IPC channel, a server notices when this process ends for any reason.
+    const child = fork(launcher, ["server", join(plan.directory, "zoo.cfg")], {
+      execArgv: memoryFlags(),
+      stdio: ["ignore", "pipe", "pipe", "ipc"],
+      // This process has built the checkout already.
+      env: { ...process.env, ZOETROPE_SKIP_BUILD: "1" },
+    });
 
     const member: RunningMember = { plan, child, running: true };
 
-    // Each line of a server's output is marked with the server's id.
+    // Each line of a server's output is marked with the server's id. A process that could not be
+    // started may have no streams.
     for (const stream of [child.stdout, child.stderr]) {
+      if (!stream) continue;
       createInterface({ input: stream }).on("line", (line) =>
         process.stdout.write(`[${plan.id}] ${line}\n`),
       );
     }
 
-    void child.then(({ exitCode: code = null, signal = null }) =>
-      this.#memberEnded(member, { code, signal }),
-    );
+    child.on("error", ({ message }) => say(`The process of server ${plan.id} failed: ${message}`));
+    child.once("close", (code, signal) => this.#memberEnded(member, { code, signal }));
     return member;
   }
 

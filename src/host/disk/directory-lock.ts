@@ -171,7 +171,6 @@ function refusesOpening(file: string, directory: string): boolean {
 
 /** Runs the program `flock`, which inherits `fd` as its descriptor 3. */
 function flock(fd: number): "locked" | "busy" | "unsupported" {
-  // This does not use execa, because every server would load its hundred modules for this one call.
   const { status } = spawnSync("flock", ["-n", "3"], { stdio: ["ignore", "ignore", "ignore", fd] });
 
   if (status === 0) return "locked";

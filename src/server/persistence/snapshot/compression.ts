@@ -10,8 +10,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import { snappyUncompressor } from "hysnappy";
-import snappy from "snappyjs";
+import { snappyCompressor, snappyUncompressor } from "hysnappy";
 import { messageOf } from "../../../common/errors.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { SnapshotCompression } from "../file-names.ts";
@@ -66,6 +65,7 @@ export function compressor(
   method: SnapshotCompression,
   deflate: (bytes: Buffer) => Job<Buffer>,
 ): Compressor {
+  const compressBlock = method === "snappy" ? snappyCompressor() : null;
   let plainBytes = 0;
   let crc = 0;
 
@@ -76,7 +76,7 @@ export function compressor(
     const header = method === "gzip" ? GZIP_HEADER : SNAPPY_HEADER;
     const start = plainBytes === 0 ? [header] : [];
     plainBytes += plain.length;
-    if (method === "snappy") return [...start, ...snappyChunks(plain)];
+    if (compressBlock !== null) return [...start, ...snappyChunks(plain, compressBlock)];
 
     crc = crc32(plain, crc);
     const deflated = yield* deflate(plain);
@@ -127,16 +127,15 @@ export function decompressor(output: Output): ByteStream {
   };
 }
 
-function* snappyChunks(bytes: Buffer): Iterable<Buffer> {
+function* snappyChunks(bytes: Buffer, compress: (block: Buffer) => Uint8Array): Iterable<Buffer> {
   for (let at = 0; at < bytes.length; at += BLOCK_BYTES.value) {
-    const block = snappy.compress(bytes.subarray(at, at + BLOCK_BYTES.value));
+    const block = compress(bytes.subarray(at, at + BLOCK_BYTES.value));
     const length = Buffer.alloc(LENGTH_BYTES);
     length.writeUInt32BE(block.length);
     yield Buffer.concat([length, block]);
   }
 }
 
-/** This uses hysnappy and not snappyjs, which can loop for ever on a damaged block. */
 function snappyDecompressor(output: Output): ByteStream {
   const uncompress = snappyUncompressor();
 
