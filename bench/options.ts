@@ -105,7 +105,7 @@ export const command = commandLine(
   `Without options: shows whether throughput, latency or the round trip of a read-heavy load has
   become worse by your change. Changed files are compared with HEAD, a branch with the commit at
   which it left main, and an unchanged main with the last recorded commit. That commit is built, and
-  its servers run in turns with those of the working tree. Takes up to five minutes, and needs a
+  its servers alternate with those of the working tree. Takes up to five minutes, and needs a
   machine that does nothing else.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
@@ -167,7 +167,7 @@ export const command = commandLine(
       "requests each, and 100 % reads",
     commaList,
   )
-  .addOption(peerOption("take turns with these servers, as they come and tuned"))
+  .addOption(peerOption("interleave runs with these servers, stock and tuned"))
   .option(
     "--rounds <n>",
     `runs of each load, of which the median is shown; default: ${ROUNDS}`,

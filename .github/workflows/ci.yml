@@ -6,7 +6,7 @@ on:
   pull_request:
   schedule:
     - cron: "17 2 * * *"
-  # Starts the night's work by hand.
+  # Starts the nightly run by hand.
   workflow_dispatch:
     inputs:
       seed:
@@ -34,11 +34,11 @@ jobs:
         env:
           SEED: ${{ inputs.seed }}
         run: |
-          night=()
+          nightly=()
           if [ "$GITHUB_EVENT_NAME" = schedule ] || [ "$GITHUB_EVENT_NAME" = workflow_dispatch ]; then
-            night=(--nightly --seed "${SEED:-$(shuf -i 1-1000000000 -n 1)}")
+            nightly=(--nightly --seed "${SEED:-$(shuf -i 1-1000000000 -n 1)}")
           fi
-          jobs=$(npm run --silent check -- --workflow-jobs "${night[@]}")
+          jobs=$(npm run --silent check -- --workflow-jobs "${nightly[@]}")
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
 
   check:
@@ -62,7 +62,7 @@ jobs:
           # The check `ensembles` builds an earlier commit, and runs it beside this one.
           fetch-depth: ${{ matrix.part == 'ensembles' && '0' || '1' }}
           persist-credentials: false
-      # In a container, the checkout belongs to another user. The commit chooses the share.
+      # In a container, the checkout belongs to another user. The commit chooses the shard.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run --only ${{ matrix.part }} ${{ matrix.options }}
@@ -79,7 +79,7 @@ jobs:
         with:
           node-version: 24
       - run: npm ci
-      - run: npm run check -- --share 1/1 laptop
+      - run: npm run check -- --shard 1/1 laptop
 
   bench:
     if: github.event_name == 'pull_request'

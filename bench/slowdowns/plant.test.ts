@@ -1,6 +1,6 @@
 /** The slowdowns wrap methods of the server, so a change of the server can break them. */
 import { expect, test } from "vitest";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import type { JobContext } from "../load/jobs/job.ts";
 import { load, prepare } from "../load/jobs/steady.ts";
 import { CHECKOUT } from "../paths.ts";

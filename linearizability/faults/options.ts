@@ -57,7 +57,7 @@ export const command = commandLine(
   "npm run faults --",
   "Runs an ensemble of real processes under load, injects faults, " +
     "and records what clients saw in runs/<time>-<seed>.\n" +
-    "  Check the record with: npm run check:linearizability. " +
+    "  Check the history with: npm run check:linearizability. " +
     "For your own ensemble, see docs/check-your-ensemble.md.\n\n" +
     "  Exit code: 0 a run was recorded, whatever it shows; 2 wrong usage; 130 interrupted.",
 )

@@ -24,7 +24,7 @@ test("a run without such faults requires none", () => {
   }
 });
 
-test("each night has every nemesis that processes can have, and other workloads than the last", () => {
+test("each nightly run has every nemesis that processes can have, and other workloads than the last", () => {
   const [first, second] = [1, 2].map((seed) => tierPlans("nightly", { ...subject, seed }));
   const planned = first!.flatMap(({ nemeses }) => nemeses);
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import { SCENARIOS } from "../../linearizability/availability/scenarios.ts";
 import { disturbances } from "./simulated.ts";
 

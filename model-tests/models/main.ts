@@ -5,7 +5,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { addCounts, type FiredCounts, LiveCoverage } from "../../harness/chart-coverage.ts";
-import { EVERYTHING, parseShare } from "../../harness/share.ts";
+import { EVERYTHING, parseShard } from "../../harness/shard.ts";
 import {
   atLeast,
   commandLine,
@@ -43,7 +43,7 @@ const command = commandLine(
 )
   .argument("[names...]", "searches or families of searches; default: all quick searches")
   .option("--list", "show the names")
-  .option("--share <n/of>", "only the searches that have their turn in this share", parseShare)
+  .option("--shard <n/of>", "only the searches that have their turn in this shard", parseShard)
   .option("--long", "the long searches of the named families too")
   .option("--property <name>", "check only this invariant or goal, even if another one fails first")
   .option("--seconds <n>", "stop a search, incomplete, after this time", atLeast(0))
@@ -70,8 +70,8 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
     throw new UsageError(`No search is named ${names.join(" ")}; --list shows the names.`);
   }
 
-  const { property, share = EVERYTHING } = options;
-  const due = searchesInTurn(chosen, share);
+  const { property, shard = EVERYTHING } = options;
+  const due = searchesInTurn(chosen, shard);
   const searches = property === undefined ? due : due.map((one) => checkingOnly(property, one));
 
   if (options.walks !== undefined) {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { searchesOf } from "./searches.ts";
 import { LONGEST_SEARCHES, searchesInTurn } from "./turns.ts";
 
-test("of eight shares, one makes each of the longest searches, and four make each other one", async () => {
+test("of eight shards, one makes each of the longest searches, and four make each other one", async () => {
   const searches = await searchesOf();
   const made = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((number) =>
     searchesInTurn(searches, { number, count: 8 }),

@@ -1,8 +1,8 @@
 /** Which of the quick searches a run of `npm run check` makes. */
-import { atLeastOneIn, type Share, shareOf } from "../../harness/share.ts";
+import { atLeastOneIn, type Shard, shardOf } from "../../harness/shard.ts";
 import type { Search } from "../model-checker/search.ts";
 
-/** The searches that take 20 s or more. Their order gives each share about the same time. */
+/** The searches that take 20 s or more. Their order gives each shard about the same time. */
 export const LONGEST_SEARCHES = [
   "zab/crash and break",
   "servers/transfer",
@@ -22,10 +22,10 @@ export const LONGEST_SEARCHES = [
   "reconfig/two changes",
 ];
 
-/** The share's part of the longest searches, and half of the others. */
-export function searchesInTurn(searches: readonly Search[], share: Share): Search[] {
+/** The shard's part of the longest searches, and half of the others. */
+export function searchesInTurn(searches: readonly Search[], shard: Shard): Search[] {
   const longest = LONGEST_SEARCHES.flatMap((name) => searches.filter((it) => it.name === name));
   const others = searches.filter((search) => !longest.includes(search));
 
-  return [...shareOf(others, atLeastOneIn(2, share)), ...shareOf(longest, share)];
+  return [...shardOf(others, atLeastOneIn(2, shard)), ...shardOf(longest, shard)];
 }

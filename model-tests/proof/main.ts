@@ -37,7 +37,7 @@ const command = commandLine(
   `Proves the theorems in spec/proof with Z3, for any number of servers, epochs, transactions and
   crashes, and prints their names. docs/proof.md says what each means, and which of them hold across
   reconfigs. Checks the plans of spec/ensemble/sync-plan.ts against the protocol's guards. Then
-  shows that the proof is not empty: the axioms have a model, every action can occur, well-known
+  shows that the proof is not vacuous: the axioms have a model, every action can occur, well-known
   mistakes break a theorem, and every guard is needed. If the proof fails, looks for a run that
   shows why.
 

@@ -101,11 +101,11 @@ export class DurableFiles implements Durable {
     const [line = ""] = bytes.whole().toString("latin1").split("\n");
 
     // In a damaged file, only the digit that the server has overwritten is its own.
-    const mended = (this.#epochs.get(name) ?? "0").replace(
+    const fixed = (this.#epochs.get(name) ?? "0").replace(
       /./g,
       (old, at: number) => line[at]?.match(/\d/)?.[0] ?? old,
     );
-    this.#epochs.set(name, /^(-1|\d+)$/.test(line) ? line : mended);
+    this.#epochs.set(name, /^(-1|\d+)$/.test(line) ? line : fixed);
   }
 
   #readLog(first: Zxid, bytes: PagedBytes | null): void {

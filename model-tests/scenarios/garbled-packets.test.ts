@@ -5,7 +5,7 @@
  */
 import { expect, onTestFinished, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import { PacketLink } from "../../src/server/replication/links/packet-link.ts";
 import { Server } from "../../src/server/server.ts";

@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ReadIndex } from "../../src/server/replication/leader/read-index.ts";
 import { Leases } from "../../src/server/requests/connection/leases.ts";

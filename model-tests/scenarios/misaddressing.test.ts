@@ -4,7 +4,7 @@
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../src/common/protocol/quorum/heartbeat.ts";
 import {

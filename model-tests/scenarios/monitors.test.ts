@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
 import { Random } from "../../src/testing/random.ts";
 

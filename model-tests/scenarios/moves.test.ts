@@ -5,7 +5,7 @@
 
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { connectFrame, RawClient, replyIn, request } from "../../harness/wire/raw-client.ts";
 import * as op from "../../harness/wire/raw-requests.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";

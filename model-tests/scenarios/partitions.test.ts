@@ -4,7 +4,7 @@
  */
 import { describe, expect, test } from "vitest";
 import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { epochOf, serving } from "./serving-ensemble.ts";
 
 function getsNewLeader(ensemble: ScenarioEnsemble, withinMs: number): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** Membership changes by a client's reconfig while the ensemble serves. */
 import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
 import { hasListedRole } from "../models/servers/commit-ghost.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";

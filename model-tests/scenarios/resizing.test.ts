@@ -5,7 +5,7 @@
  */
 import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 
 interface Size {
   readonly voters: number;

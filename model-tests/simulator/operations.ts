@@ -65,7 +65,7 @@ const NOISE = {
   "half a ConnectRequest": "000000080000000000000000",
 };
 
-/** Virtual time that a server gets to notice and mend a fault while there is no other one. */
+/** Virtual time that a server gets to notice and fix a fault while there is no other one. */
 const WITHIN_MS = 8000;
 
 /** Sends `count` random requests, and rarely one more that lacks its last few bytes. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { INGREDIENTS, ingredientsOf, SEEDS_PER_ROUND, scheduleOf } from "./generate.ts";
 import { FEATURES, OPERATION_NAMES, type Schedule, type Step } from "./schedule.ts";

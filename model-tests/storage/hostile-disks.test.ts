@@ -1,5 +1,5 @@
 import { describe, test } from "vitest";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import * as runs from "./hostile-disks.ts";
 
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);

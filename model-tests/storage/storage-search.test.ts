@@ -1,5 +1,5 @@
 import { describe, test } from "vitest";
-import { testSeeds } from "../../harness/share.ts";
+import { testSeeds } from "../../harness/shard.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import * as searches from "./storage-search.ts";
 

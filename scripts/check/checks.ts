@@ -2,7 +2,7 @@
  * The checks that `npm run check` runs. Together with `npm test`, they run every test file once.
  * docs/testing.md says what each one tries.
  */
-import { formatShare, type Share, shareOf } from "../../harness/share.ts";
+import { formatShard, type Shard, shardOf } from "../../harness/shard.ts";
 import { USES } from "../../test/laptop/uses.ts";
 import { SHAPES } from "../../test/large-trees/shapes.ts";
 
@@ -12,7 +12,7 @@ export interface Extent {
   readonly seed: number | undefined;
 
   /** The part of the repeated work, such as mutants and seeds, that has its turn. */
-  readonly share: Share;
+  readonly shard: Shard;
 
   readonly isNightly: boolean;
 
@@ -26,13 +26,13 @@ interface Described {
   /** What you know if it passes. */
   readonly shows: string;
 
-  /** About how long its short form takes on one core. The longest checks start first. */
+  /** About how long its quick run takes on one core. The longest checks start first. */
   readonly seconds: number;
 
   /** Whether it measures times, so that no other check may run beside it. */
   readonly runsAlone?: true;
 
-  /** Whether it has no short form, so that it runs only with `--nightly` or by its name. */
+  /** Whether it has no quick run, so that it runs only with `--nightly` or by its name. */
   readonly isOnlyNightly?: true;
 }
 
@@ -49,7 +49,7 @@ export interface TestCheck extends Described {
   readonly tests: { readonly folder: string } | { readonly projects: readonly string[] };
 
   /**
-   * Slow files of the folder that take turns, without ".test.ts". Their order gives each share
+   * Slow files of the folder that take turns, without ".test.ts". Their order gives each shard
    * about the same time. All other files run every time.
    */
   readonly inTurns?: readonly string[];
@@ -62,8 +62,8 @@ interface ScriptCheck extends Described {
 
 export type Check = ProgramCheck | TestCheck | ScriptCheck;
 
-/** Into how many shares the repeated work is divided. */
-export const SHARES = 8;
+/** Into how many shards the repeated work is divided. */
+export const SHARDS = 8;
 
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
@@ -89,8 +89,8 @@ const STATIC: readonly Check[] = [
 ];
 
 /**
- * The cases of `crowds` that take turns in its short form. Each takes seconds, and passes on a slow
- * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every share gets one
+ * The cases of `crowds` that take turns in its quick run. Each takes seconds, and passes on a slow
+ * machine too. The seeds are fixed, because a drawn crowd can take minutes. Every shard gets one
  * of these seeds, each of which has a failover or a slow disk, and some of the named cases.
  */
 const SHORT_CROWD_SEEDS = [37, 186, 346, 629, 651, 707, 865, 885];
@@ -118,7 +118,7 @@ const SHORT_CROWDS = [
 ];
 
 /**
- * The short form of `matrix` has the libraries that need no download. One of its deployments has
+ * The quick run of `matrix` has the libraries that need no download. One of its deployments has
  * all features, and the other has a separate port for TLS.
  */
 const SHORT_MATRIX = [
@@ -144,7 +144,7 @@ const MODELS: readonly Check[] = [
     shows: "the invariants hold in every interleaving within small bounds",
     seconds: 480,
     program: "model-tests/models",
-    args: ({ share }) => [`--share=${formatShare(share)}`],
+    args: ({ shard }) => [`--shard=${formatShard(shard)}`],
   },
   {
     name: "model-based",
@@ -165,14 +165,14 @@ const MODELS: readonly Check[] = [
     program: "model-tests/simulator",
 
     // The nightly run also fails on code that it never executes.
-    args: ({ seed = 1, share, isNightly, cores }) => [
+    args: ({ seed = 1, shard, isNightly, cores }) => [
       `--threads=${cores}`,
-      ...(isNightly ? [`--from=${seed}`, "--reach"] : consecutiveRuns(1000, seed, share)),
+      ...(isNightly ? [`--from=${seed}`, "--reach"] : consecutiveRuns(1000, seed, shard)),
     ],
   },
   {
     name: "scenarios",
-    shows: "leases, moves, partitions, repairs and reconfigs end as documented",
+    shows: "leases, session moves, partitions, repairs and reconfigs end as documented",
     seconds: 320,
     tests: { folder: "model-tests/scenarios" },
   },
@@ -187,11 +187,11 @@ const MODELS: readonly Check[] = [
     shows: "copying, restoring and moving files loses no write, and refusals give good advice",
     seconds: 20,
     program: "model-tests/operators",
-    args: ({ seed = 1, share }) => consecutiveRuns(100, seed, share),
+    args: ({ seed = 1, shard }) => consecutiveRuns(100, seed, shard),
   },
   {
     name: "availability",
-    shows: "slow disks, thin links and pauses cause no needless election or expiry",
+    shows: "slow disks, low-bandwidth links and pauses cause no needless election or expiry",
     seconds: 50,
     tests: { folder: "model-tests/availability" },
   },
@@ -206,14 +206,14 @@ const MODELS: readonly Check[] = [
     shows: "requests with hostile sizes, counts and orders do not harm a server",
     seconds: 10,
     program: "test/fuzz",
-    args: ({ seed = 1, share }) => consecutiveRuns(40, seed, share),
+    args: ({ seed = 1, shard }) => consecutiveRuns(40, seed, shard),
   },
   {
     name: "mutants",
     shows: "the checks find the bugs that are planted in the source",
     seconds: 490,
     program: "scripts/mutants",
-    args: ({ share, cores }) => [`--share=${formatShare(share)}`, `--jobs=${cores}`],
+    args: ({ shard, cores }) => [`--shard=${formatShard(shard)}`, `--jobs=${cores}`],
   },
 ];
 
@@ -221,7 +221,7 @@ const MODELS: readonly Check[] = [
 const SYSTEMS: readonly Check[] = [
   {
     name: "tiers",
-    shows: "the README's fault run is valid; at night also the tier standard, and each nemesis",
+    shows: "the README's fault run is valid; nightly also the tier standard, and each nemesis",
     seconds: 130,
     program: "test/tiers",
     args: ({ seed, isNightly }) => [
@@ -235,7 +235,7 @@ const SYSTEMS: readonly Check[] = [
     shows: "the README's commands work in a download, on a Mac or an emulated one",
     seconds: 100,
     program: "test/laptop",
-    args: ({ share }) => shareOf(Object.keys(USES), share),
+    args: ({ shard }) => shardOf(Object.keys(USES), shard),
     runsAlone: true,
   },
   {
@@ -244,9 +244,9 @@ const SYSTEMS: readonly Check[] = [
     seconds: 120,
     program: "model-tests/conformance/zab",
 
-    // The night takes every step once.
-    args: ({ seed = 1, share, isNightly }) => [
-      `--seed=${seed + share.number - 1}`,
+    // The nightly run takes every step once.
+    args: ({ seed = 1, shard, isNightly }) => [
+      `--seed=${seed + shard.number - 1}`,
       ...(isNightly ? [] : ["--paths=8"]),
     ],
   },
@@ -305,7 +305,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "ports",
-    shows: "monitors are answered on every port, and a flood of connections stops no server",
+    shows: "monitoring works on every port, and a flood of connections stops no server",
     seconds: 40,
     tests: { folder: "test/ports" },
   },
@@ -314,19 +314,19 @@ const SYSTEMS: readonly Check[] = [
     shows: "after any failed system call, a server serves or has stopped because of its storage",
     seconds: 70,
     program: "test/syscalls",
-    args: ({ seed = 1, share }) => [`--seed=${seed}`, `--share=${formatShare(share)}`],
+    args: ({ seed = 1, shard }) => [`--seed=${seed}`, `--shard=${formatShard(shard)}`],
   },
   {
     name: "crowds",
     shows: "crowds of clients and expensive requests cost no session, connection or leader",
     seconds: 30,
     program: "test/crowds",
-    args: ({ seed = 1, share, isNightly }) =>
+    args: ({ seed = 1, shard, isNightly }) =>
       isNightly
         ? ["--named", `--from=${seed}`, "--runs=40"]
         : [
-            ...shareOf(SHORT_CROWD_SEEDS, share).map((fixed) => `seed-${fixed}`),
-            ...shareOf(SHORT_CROWDS, share),
+            ...shardOf(SHORT_CROWD_SEEDS, shard).map((fixed) => `seed-${fixed}`),
+            ...shardOf(SHORT_CROWDS, shard),
           ],
     runsAlone: true,
   },
@@ -352,7 +352,7 @@ const SYSTEMS: readonly Check[] = [
     shows: "the tools work on wide, deep and heavy trees, with a small heap and a slow reader",
     seconds: 60,
     program: "test/large-trees",
-    args: ({ share, isNightly }) => (isNightly ? ["--large"] : shareOf(Object.keys(SHAPES), share)),
+    args: ({ shard, isNightly }) => (isNightly ? ["--large"] : shardOf(Object.keys(SHAPES), shard)),
   },
   {
     name: "pages",
@@ -402,7 +402,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "slow-tests",
-    shows: "the tests of single files pass that are too slow for npm test, or need other software",
+    shows: "the unit tests pass that are too slow for npm test, or need other software",
     seconds: 550,
     tests: { projects: ["slow", "slow-system"] },
   },
@@ -418,8 +418,8 @@ export function isDue({ isOnlyNightly }: Check, { isNightly }: Pick<Extent, "isN
   return isNightly || !isOnlyNightly;
 }
 
-/** The options for a share of `total` runs, whose seeds begin at `firstSeed`. */
-function consecutiveRuns(total: number, firstSeed: number, { number, count }: Share): string[] {
+/** The options for a shard of `total` runs, whose seeds begin at `firstSeed`. */
+function consecutiveRuns(total: number, firstSeed: number, { number, count }: Shard): string[] {
   const runs = Math.ceil(total / count);
   return [`--from=${firstSeed + (number - 1) * runs}`, `--runs=${runs}`];
 }

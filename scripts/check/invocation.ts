@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
-import { casesInTurn, formatShare } from "../../harness/share.ts";
+import { casesInTurn, formatShard } from "../../harness/shard.ts";
 import type { Check, Extent, TestCheck } from "./checks.ts";
 
 const VITEST = inCheckout("node_modules/vitest/vitest.mjs");
@@ -43,7 +43,7 @@ export function invocationOf(
     args: [VITEST, "run", ...selectionInTurn(check, extent), ...args, ...reporters],
     env: {
       VITEST_MAX_WORKERS: String(extent.cores),
-      TEST_SHARE: formatShare(extent.share),
+      TEST_SHARD: formatShard(extent.shard),
       ...(extent.seed !== undefined && { TEST_SEED: String(extent.seed) }),
     },
   };
@@ -56,12 +56,12 @@ export function selectionOf({ tests }: TestCheck): string[] {
 }
 
 /** Like `selectionOf`, without the files that do not have their turn. */
-function selectionInTurn(check: TestCheck, { share }: Extent): string[] {
+function selectionInTurn(check: TestCheck, { shard }: Extent): string[] {
   const { tests, inTurns } = check;
   if (inTurns === undefined || !("folder" in tests)) return selectionOf(check);
 
   // The other files must be named, because vitest ignores --exclude if there are projects.
-  const due = casesInTurn(inTurns, share);
+  const due = casesInTurn(inTurns, shard);
   const leftOut = inTurns.filter((name) => !due.includes(name)).map((name) => `${name}.test.ts`);
   return readdirSync(inCheckout(tests.folder), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".test.ts") && !leftOut.includes(file))

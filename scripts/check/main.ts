@@ -6,7 +6,7 @@ import { availableParallelism, totalmem } from "node:os";
 import { type Command, Option } from "@commander-js/extra-typings";
 import { execa, execaSync } from "execa";
 import { ensureBuilt, inCheckout } from "../../harness/checkout.ts";
-import { EVERYTHING, formatShare, parseShare, type Share } from "../../harness/share.ts";
+import { EVERYTHING, formatShard, parseShard, type Shard } from "../../harness/shard.ts";
 import {
   commandLine,
   integer,
@@ -22,7 +22,7 @@ import {
   type Check,
   type Extent,
   isDue,
-  SHARES,
+  SHARDS,
   STAGES,
   type TestCheck,
 } from "./checks.ts";
@@ -39,11 +39,11 @@ const command = withExtentOptions(
     `Runs the static checks. If they pass, it runs the deep checks: the tests and searches that npm
     test leaves out. A check that fails prints its output, and the command that repeats it.
 
-    Work that is repeated, such as mutants and seeds, is divided into ${SHARES} shares. A run takes
-    only one share. The commit chooses which, so that all get their turn.
+    Work that is repeated, such as mutants and seeds, is divided into ${SHARDS} shards. A run takes
+    only one shard. The commit chooses which, so that all get their turn.
 
     With a name, it runs only that check. Options of the check itself follow the name, and
-    replace its usual arguments, including the share. npm run check -- NAME --help lists these
+    replace its usual arguments, including the shard. npm run check -- NAME --help lists these
     options.
 
     Exit code: 0 all passed, 1 a check failed, 2 wrong usage.`,
@@ -77,8 +77,8 @@ await runTool(command, (name, args, options) => {
 /** The options that say how much to check. */
 function withExtentOptions(declared: Command) {
   return declared
-    .option("--nightly", "all shares, and the long form of each check")
-    .option("--share <n/of>", `this share instead of the commit's, such as 2/${SHARES}`, parseShare)
+    .option("--nightly", "all shards, and the full version of each check")
+    .option("--shard <n/of>", `this shard instead of the commit's, such as 2/${SHARDS}`, parseShard)
     .option(
       "--seed <n>",
       "first seed of the random checks (default: their fixed seeds)",
@@ -128,10 +128,10 @@ function runProgram(check: Check, typed: readonly string[], options: Options): P
   const args = inner === null ? typed : [];
   const extent = extentOf({ ...options, ...inner });
 
-  const hasExtent = options.nightly || options.share !== undefined || options.seed !== undefined;
+  const hasExtent = options.nightly || options.shard !== undefined || options.seed !== undefined;
   if (args.length > 0 && hasExtent) {
     throw new UsageError(
-      `--nightly, --share and --seed choose the usual arguments of ${check.name}, but you have ` +
+      `--nightly, --shard and --seed choose the usual arguments of ${check.name}, but you have ` +
         `replaced these by "${args.join(" ")}". Give only one of the two.`,
     );
   }
@@ -145,11 +145,11 @@ function runProgram(check: Check, typed: readonly string[], options: Options): P
 }
 
 /**
- * `--nightly` and `--share` may also follow the name of a program. Returns null if the arguments
+ * `--nightly` and `--shard` may also follow the name of a program. Returns null if the arguments
  * are the program's own, as `--seed` by itself is.
  */
 function extentOptionsIn(typed: readonly string[]) {
-  if (!typed.some((arg) => /^--(nightly|share)\b/.test(arg))) return null;
+  if (!typed.some((arg) => /^--(nightly|shard)\b/.test(arg))) return null;
 
   const parser = withExtentOptions(commandLine("npm run check --", ""));
   const { operands, unknown } = parser.parseOptions([...typed]);
@@ -206,30 +206,30 @@ function checkNamed(name: string): Check {
   );
 }
 
-function extentOf({ seed, share, nightly, jobs }: Options): Extent {
-  if (nightly && share !== undefined) {
-    throw new UsageError("--nightly takes all shares, so it cannot be used with --share.");
+function extentOf({ seed, shard, nightly, jobs }: Options): Extent {
+  if (nightly && shard !== undefined) {
+    throw new UsageError("--nightly takes all shards, so it cannot be used with --shard.");
   }
 
   return {
     seed,
-    share: nightly ? EVERYTHING : (share ?? shareOfCommit()),
+    shard: nightly ? EVERYTHING : (shard ?? shardOfCommit()),
     isNightly: nightly === true,
     cores: jobs,
   };
 }
 
 /** The hash decides, because a shallow clone cannot count its commits. Without git: the first. */
-function shareOfCommit(): Share {
+function shardOfCommit(): Shard {
   const git = execaSync("git", ["rev-parse", "HEAD"], { cwd: inCheckout("."), reject: false });
   const hash = git.failed ? 0 : Number.parseInt(git.stdout.slice(0, 8), 16);
-  return { number: (hash % SHARES) + 1, count: SHARES };
+  return { number: (hash % SHARDS) + 1, count: SHARDS };
 }
 
-function describe({ seed, share }: Extent): string {
+function describe({ seed, shard }: Extent): string {
   const seeds = seed === undefined ? "The seeds are fixed." : `The first seed is ${seed}.`;
-  if (share.count === 1) return `All shares run. ${seeds}`;
-  return `Share ${formatShare(share)} of the repeated work runs; --nightly runs all. ${seeds}`;
+  if (shard.count === 1) return `All shards run. ${seeds}`;
+  return `Shard ${formatShard(shard)} of the repeated work runs; --nightly runs all. ${seeds}`;
 }
 
 /** One job per core, as far as the memory of the machine or its container allows. */

@@ -1,7 +1,7 @@
 /** Runs the checks of one stage side by side, and reports on them. */
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
-import { formatShare } from "../../harness/share.ts";
+import { formatShard } from "../../harness/shard.ts";
 import type { Check, Extent } from "./checks.ts";
 import { invocationOf } from "./invocation.ts";
 
@@ -10,7 +10,7 @@ const FAILURE_LINE = /^ *(FAIL |\w*Error: |VIOLATION|Violation|SURVIVED|NO VERDI
 const MAX_FAILURE_LINES = 6;
 
 /** The lines of a check that say what its "ok" does not cover. */
-const RESERVATION_LINES = /^(Not judged|Showed a known fault)\b.*/gm;
+const RESERVATION_LINES = /^(Not judged|Showed a known bug)\b.*/gm;
 
 interface Failure {
   readonly name: string;
@@ -82,9 +82,9 @@ function summaryOf(failures: readonly Failure[]): string {
   return ["", "These checks have failed:", ...lines].join("\n");
 }
 
-/** It names the share, so that it does the same work after the next commit too. */
-function commandToRepeat(name: string, { seed, share, isNightly }: Extent): string {
-  const extent = isNightly ? "--nightly" : `--share ${formatShare(share)}`;
+/** It names the shard, so that it does the same work after the next commit too. */
+function commandToRepeat(name: string, { seed, shard, isNightly }: Extent): string {
+  const extent = isNightly ? "--nightly" : `--shard ${formatShard(shard)}`;
   const seeded = seed === undefined ? "" : ` --seed ${seed}`;
   return `npm run check -- ${extent}${seeded} ${name}`;
 }

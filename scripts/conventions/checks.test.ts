@@ -3,7 +3,7 @@ import { basename, relative } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { CHECKS, SHARES, type TestCheck } from "../check/checks.ts";
+import { CHECKS, SHARDS, type TestCheck } from "../check/checks.ts";
 import { invocationOf } from "../check/invocation.ts";
 import { readRepository } from "./text.ts";
 
@@ -38,9 +38,9 @@ test("npm test and npm run check together run each test file once", () => {
 test.for(CHECKS.filter((check): check is TestCheck => "inTurns" in check))(
   "exactly the named files of $name take turns, and each gets one",
   (check) => {
-    const runs = Array.from({ length: SHARES }, (_, index) => {
-      const share = { number: index + 1, count: SHARES };
-      return invocationOf(check, { seed: undefined, share, isNightly: false, cores: 1 }).args;
+    const runs = Array.from({ length: SHARDS }, (_, index) => {
+      const shard = { number: index + 1, count: SHARDS };
+      return invocationOf(check, { seed: undefined, shard, isNightly: false, cores: 1 }).args;
     });
     const files = filesOf(check.tests);
     const sometimesLeftOut = files.filter((path) => runs.some((args) => !args.includes(path)));

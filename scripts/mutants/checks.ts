@@ -139,7 +139,7 @@ async function runTest(trial: Trial, file: string, name: string): Promise<string
   const args = ["run", "--bail=1", limit, ...cache, file, "-t", name];
 
   // A mutant may need any of the seeds, so the test takes all of them.
-  const env = { AVAILABILITY_SEEDS: "6", TEST_SHARE: "1/1" };
+  const env = { AVAILABILITY_SEEDS: "6", TEST_SHARD: "1/1" };
   const text = await outputOf(directory, "node_modules/vitest/vitest.mjs", args, env);
   if (!/ Tests .*(passed|failed)/.test(text)) throw new Error(`No test has run:\n${text}`);
   if (!/ Tests .*failed/.test(text)) return null;

@@ -8,7 +8,7 @@ import { availableParallelism } from "node:os";
 import { dirname, resolve } from "node:path";
 import { Option } from "@commander-js/extra-typings";
 import { ensureBuilt } from "../../harness/checkout.ts";
-import { EVERYTHING, parseShare, shareOf } from "../../harness/share.ts";
+import { EVERYTHING, parseShard, shardOf } from "../../harness/shard.ts";
 import {
   atLeast,
   commandLine,
@@ -62,7 +62,7 @@ const command = commandLine(
       .implies({ record: true }),
   )
   .option("--jobs <n>", "number of mutants at the same time", integer(1), availableParallelism())
-  .option("--share <n/of>", "only this share of the mutants, such as 2/4", parseShare)
+  .option("--shard <n/of>", "only this shard of the mutants, such as 2/4", parseShard)
   .optionsGroup("To measure the mutation score:")
   .option(
     "--draw <file>",
@@ -86,7 +86,7 @@ const INTERRUPTED = 130;
 async function main(sources: readonly string[], options: Options): Promise<number> {
   if (options.draw !== undefined) return writeSample(options.draw, options);
 
-  const { only = [""], share = EVERYTHING } = options;
+  const { only = [""], shard = EVERYTHING } = options;
   const isChosen = ({ name, check = "simulator" }: SourceMutant) =>
     only.some((text) => name.includes(text) || check.includes(text));
   const chosen = sources
@@ -96,7 +96,7 @@ async function main(sources: readonly string[], options: Options): Promise<numbe
 
   // A mutant that no longer fits the source is reported before any check has taken its time.
   for (const mutant of chosen) validateMutant(mutant);
-  const mutants = shareOf(chosen, share);
+  const mutants = shardOf(chosen, shard);
 
   // A copy cannot build. A test that failed there for want of a page would count as a kill.
   ensureBuilt("pages");

@@ -6,7 +6,7 @@ import { join, relative } from "node:path";
 import { execa, execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
-import { formatShare } from "../../harness/share.ts";
+import { formatShard } from "../../harness/shard.ts";
 import { SLOW_CHARTS } from "../../model-tests/model-based/slow-charts.ts";
 import { testsNextTo } from "../../model-tests/simulator/changes/nearby-tests.ts";
 import type { SourceMutant } from "./catalog.ts";
@@ -39,9 +39,9 @@ const VITEST = "node_modules/vitest/vitest.mjs";
 /** A mutant can cause an endless loop. Without one, no process of a suite needs this much. */
 const MAX_CPU_SECONDS = 150;
 
-/** As many seeds, and the same share of repeated tests, as one `npm run check` takes. */
+/** As many seeds, and the same shard of repeated tests, as one `npm run check` takes. */
 const SIMULATED_RUNS = 250;
-const SHARE = { number: 1, count: 4 };
+const SHARD = { number: 1, count: 4 };
 
 /** The sizes of suites. Smaller ones start more processes, and larger ones repeat more work. */
 const SEEDS_PER_SUITE = 50;
@@ -165,7 +165,7 @@ async function runNode(cwd: string, main: string, args: readonly string[]) {
       cwd,
       all: true,
       reject: false,
-      env: { ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1", TEST_SHARE: formatShare(SHARE) },
+      env: { ZOETROPE_SKIP_BUILD: "1", NO_COLOR: "1", TEST_SHARD: formatShard(SHARD) },
     },
   );
   return { failed, output: all };

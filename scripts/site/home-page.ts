@@ -7,7 +7,8 @@ const HERO = {
   name: "Zoetrope",
   text: "ZooKeeper's protocol, as statecharts that run",
   tagline:
-    "A coordination service in TypeScript. Every Apache ZooKeeper client can use it unmodified.",
+    "A coordination service in TypeScript. ZooKeeper's client libraries for Java, C, Python, " +
+    "Go, Rust and JavaScript work with it unchanged.",
   image: { src: "/logo.svg", alt: "" },
   actions: [
     { theme: "brand", text: "Start the tutorial", link: "/tutorial" },

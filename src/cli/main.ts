@@ -43,7 +43,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     async () => (await import("./lead.ts")).leadCommand,
   ],
   "check-migration": [
-    "check a zoo.cfg and its data, and plan a move from Apache ZooKeeper",
+    "check a zoo.cfg and its data, and plan a migration from Apache ZooKeeper",
     async () => (await import("./migration/command.ts")).checkMigrationCommand,
   ],
   test: [

@@ -38,8 +38,8 @@ test("what follows the name of a program is passed to it, and its exit code come
   expect((await check("fuzz", "--help")).stdout).toMatch(/^Usage: npm run check -- fuzz /);
 });
 
-test("a check of test files takes a share and a seed, and refuses other options", async () => {
-  const some = await check("storage", "--share=2/100", "--seed=3", "-t", "SEED=4 HOSTILE");
+test("a check of test files takes a shard and a seed, and refuses other options", async () => {
+  const some = await check("storage", "--shard=2/100", "--seed=3", "-t", "SEED=4 HOSTILE");
   expect(some.all).toMatch(/Tests +3 passed \| 4 skipped/);
   expect(some.exitCode).toBe(0);
 
@@ -49,16 +49,16 @@ test("a check of test files takes a share and a seed, and refuses other options"
   });
 });
 
-test("a share may follow the name of a program too", async () => {
-  const { stdout, stderr } = await check("fuzz", "--share", "2/40", "--seed", "2");
+test("a shard may follow the name of a program too", async () => {
+  const { stdout, stderr } = await check("fuzz", "--shard", "2/40", "--seed", "2");
 
-  expect(stderr).toContain("Share 2/40");
+  expect(stderr).toContain("Shard 2/40");
   expect(stdout).toMatch(/^1 runs, .*\(seed 3\)$/);
 });
 
 test("an option that the check would not get is refused", async () => {
-  expect(await check("--nightly", "storage", "--share=2/4")).toMatchObject({
-    stderr: expect.stringContaining("cannot be used with --share"),
+  expect(await check("--nightly", "storage", "--shard=2/4")).toMatchObject({
+    stderr: expect.stringContaining("cannot be used with --shard"),
     exitCode: 2,
   });
   expect(await check("--seed=2", "fuzz", "--steps=2")).toMatchObject({

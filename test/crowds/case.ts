@@ -128,7 +128,7 @@ export interface Case extends Machine {
 
   readonly memoryLimit: MemoryLimit;
 
-  readonly knownFault?: KnownFault | undefined;
+  readonly knownBug?: KnownFault | undefined;
 
   /** Whether the sizing guide asks for longer timeouts than the clients have (sizing.ts). */
   readonly isOversized?: boolean;

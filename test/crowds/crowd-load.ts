@@ -82,7 +82,7 @@ export function caseOfCrowd(name: string, crowd: Crowd): Case {
     ...(crowd.moment === "follower-fails" && { kills: "follower" }),
     ...(crowd.tls && { tls: true }),
     memoryLimit: { kind: "container", bytes: CONTAINER_BYTES },
-    knownFault: crowd.knownFault,
+    knownBug: crowd.knownBug,
     settleMs: 0,
     sendLoad: (target) => new CrowdLoad(crowd, target).run(),
   };

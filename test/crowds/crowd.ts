@@ -96,7 +96,7 @@ export interface Crowd extends Machine {
   /** Replaces the 30 s of sessions that are not short. `maxSessionTimeout` must allow it. */
   readonly sessionTimeoutMs?: number;
 
-  readonly knownFault?: KnownFault;
+  readonly knownBug?: KnownFault;
 }
 
 /** The largest value. It leaves room for the rest of a request in 1 MiB. */

@@ -20,17 +20,17 @@ const COMMAND = "npm run check -- crowds";
 const command = commandLine(
   COMMAND,
   `Starts real servers, and lets a crowd of up to 10,000 well-behaved clients act at the same
-  moment. A crowd has a name, or is drawn from a seed. In other named cases, one client or one peer
+  moment. A crowd has a name, or comes from a seed. In other named cases, one client or one peer
   sends expensive requests. Meanwhile bystanders read, write, ping and connect at each server.
 
   A case fails on an election, a lost session, an unexpected disconnection or refusal, a missing
-  answer or event, a server that ends, or memory above the limit, which is 512 MB for a crowd. It
+  answer or event, a server that exits, or memory above the limit, which is 512 MB for a crowd. It
   also fails if a bystander waits for two thirds of its session timeout (${MAX_WAIT_MS} ms), or
   for ${BYSTANDER_TIMEOUT_MS} ms for a new session.
 
   Besides ok and FAIL, there are three results that do not fail the check. KNOWN: the case did only
-  the harm of a known fault, which --list describes. UNJUDGED: in two attempts, the machine was so
-  overloaded that it may have caused the harm. OVERSIZED: a drawn crowd needs longer timeouts than
+  the harm of a known bug, which --list describes. UNJUDGED: in two attempts, the machine was so
+  overloaded that it may have caused the harm. OVERSIZED: a random crowd needs longer timeouts than
   its clients have, according to the sizing guide. It has cost time, connections, sessions or a
   leader, but all answers were right, and all servers have recovered.
 
@@ -38,11 +38,11 @@ const command = commandLine(
 
   Exit code: 0 no case failed, 1 some case failed or none could be judged, 2 wrong usage.`,
 )
-  .argument("[names...]", "the cases to run; seed-7 is the crowd that is drawn from the seed 7")
-  .option("--runs <n>", "also draw this many crowds", integer(1))
-  .option("--from <seed>", "the seed of the first drawn crowd", integer(0), 1)
+  .argument("[names...]", "the cases to run; seed-7 is the crowd generated from the seed 7")
+  .option("--runs <n>", "also run this many random crowds", integer(1))
+  .option("--from <seed>", "the seed of the first random crowd", integer(0), 1)
   .option("--named", "run all named cases, also together with --runs")
-  .option("--list", "only describe the cases, and their known faults")
+  .option("--list", "only describe the cases, and their known bugs")
   .addOption(peerOption())
   .option("--logs", "print the servers' logs");
 
@@ -94,7 +94,7 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
     FAIL: failed,
   } = namesByResult;
   print(`\n${ok.length} of ${cases.length} cases did no harm.`);
-  if (known.length > 0) print(`Showed a known fault: ${known.join(" ")}`);
+  if (known.length > 0) print(`Showed a known bug: ${known.join(" ")}`);
   if (oversized.length > 0) print(`Too large for their timeouts: ${oversized.join(" ")}`);
   if (unjudged.length > 0) print(`Not judged, on an overloaded machine: ${unjudged.join(" ")}`);
   if (failed.length > 0) print(`Failed: ${failed.join(" ")}`);
@@ -111,15 +111,15 @@ async function attempt(
   const outcome = await runCase(testCase, system);
   if (logs) print(outcome.observation.logs);
 
-  const knownFault = system.kind === "apache" ? undefined : testCase.knownFault;
-  const { result, harm } = judge({ ...testCase, knownFault }, outcome.observation);
+  const knownBug = system.kind === "apache" ? undefined : testCase.knownBug;
+  const { result, harm } = judge({ ...testCase, knownBug }, outcome.observation);
   const figures = `${outcome.seconds.toFixed(1)} s; ${summarize(testCase, outcome.observation)}`;
   print(`${result.padEnd(4)}  ${figures}`);
 
-  // Whether a known fault shows depends on the speed of the machine, so it does not have to.
+  // Whether a known bug shows depends on the speed of the machine, so it does not have to.
   const notes = [...harm];
-  if (knownFault !== undefined) {
-    notes.push(`Known fault${result === "ok" ? ", which did not show" : ""}: ${knownFault.what}`);
+  if (knownBug !== undefined) {
+    notes.push(`Known bug${result === "ok" ? ", which did not show" : ""}: ${knownBug.what}`);
   }
   if (result !== "ok") {
     notes.push(`To run it again: ${COMMAND} ${[testCase.name, ...system.args].join(" ")}`);
@@ -137,10 +137,10 @@ function caseNamed(name: string): Case {
 
 function printCases(cases: readonly Case[]): void {
   const rows: string[][] = [];
-  for (const { name, what, knownFault, isOversized } of cases) {
+  for (const { name, what, knownBug, isOversized } of cases) {
     rows.push([name, what]);
     if (isOversized) rows.push(["", "Oversized: only safety and recovery are judged."]);
-    if (knownFault !== undefined) rows.push(["", `Known fault: ${knownFault.what}`]);
+    if (knownBug !== undefined) rows.push(["", `Known bug: ${knownBug.what}`]);
   }
   print(formatTable(rows).join("\n"));
 }

@@ -91,7 +91,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
 
     // As in docs/guide/clickhouse.md.
     settings: ["zoetrope.keeperExtensions=true", "jute.maxbuffer=16777216"],
-    knownFault: {
+    knownBug: {
       what: "If one txn takes the servers seconds, they send the owners of ephemeral nodes away.",
       causes: ["bystanders lost connections"],
     },
@@ -161,7 +161,7 @@ export const NAMED_CROWDS: Readonly<Record<string, Crowd>> = {
     moment: "writes",
     watches: { kind: "recursive", nodes: 1000, rounds: 60 },
     operation: { kind: "nothing" },
-    knownFault: {
+    knownBug: {
       what: "A follower that is far behind its leader sends the owners of ephemeral nodes away.",
       causes: ["bystanders lost connections", "long wait"],
     },

@@ -64,13 +64,13 @@ test("an overloaded machine may explain an election, but not a wrong result", ()
   expect(verdictOf({ wasStarved: true, elections: 1, load }).result).toBe("FAIL");
 });
 
-test("a known fault explains only the harm that it names, and need not show", () => {
-  const knownFault = { what: "Returning is slow.", causes: ["crowd lost sessions"] } as const;
+test("a known bug explains only the harm that it names, and need not show", () => {
+  const knownBug = { what: "Returning is slow.", causes: ["crowd lost sessions"] } as const;
   const load = { ...LOAD, lostSessions: 5 };
 
-  expect(verdictOf({ load }, { knownFault }).result).toBe("KNOWN");
-  expect(verdictOf({ load, elections: 1 }, { knownFault }).result).toBe("FAIL");
-  expect(verdictOf({}, { knownFault }).result).toBe("ok");
+  expect(verdictOf({ load }, { knownBug }).result).toBe("KNOWN");
+  expect(verdictOf({ load, elections: 1 }, { knownBug }).result).toBe("FAIL");
+  expect(verdictOf({}, { knownBug }).result).toBe("ok");
 });
 
 test("an oversized crowd may cost sessions, but no server, right answer or recovery", () => {

@@ -48,7 +48,7 @@ interface Harm {
 
 export interface Verdict {
   /**
-   * "ok" means that there was no harm at all. "KNOWN" means that the case's known fault explains
+   * "ok" means that there was no harm at all. "KNOWN" means that the case's known bug explains
    * all harm, "OVERSIZED" that a crowd beyond the sizing guide's rule does, and "UNJUDGED" that an
    * overloaded machine may explain it.
    */
@@ -58,7 +58,7 @@ export interface Verdict {
   readonly harm: readonly string[];
 }
 
-type Rules = Pick<Case, "memoryLimit" | "kills" | "knownFault" | "isOversized">;
+type Rules = Pick<Case, "memoryLimit" | "kills" | "knownBug" | "isOversized">;
 
 /** What a sound server does to clients that do not ping in time. */
 const HARM_OF_LATE_LOAD: readonly HarmKind[] = ["crowd lost sessions", "crowd lost connections"];
@@ -80,7 +80,7 @@ export function judge(rules: Rules, observation: Observation): Verdict {
   const isOnlyLate = found.every(({ kind }) => HARM_OF_STARVATION.includes(kind));
   if (rules.isOversized && isOnlyLate) return { result: "OVERSIZED", harm };
 
-  const explained = rules.knownFault?.causes ?? [];
+  const explained = rules.knownBug?.causes ?? [];
   const unexpected = found.filter(({ kind }) => !explained.includes(kind));
   if (unexpected.length === 0) return { result: "KNOWN", harm };
 

@@ -19,7 +19,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { Authority } from "../../harness/processes/certificates.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath } from "../../harness/processes/installed.ts";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import { connect } from "../../src/client/index.ts";
 import { type Container, Deployment, type Service } from "./deployment.ts";
 import { Engine } from "./engine.ts";

@@ -60,8 +60,8 @@ describe.skipIf(!isInstalled)(
         `peer-leads,${LEADS},${JOINS},propose,commit,propose,ACK,link-breaks,peers-crash,` +
           `peer-leads,${LEADS},FOLLOWERINFO,ACKEPOCH,propose,commit,link-breaks`,
       ],
-    ])("ZOOKEEPER-%d is reported for %s, and not for %s", async (report, broken, mended, path) => {
-      const { stdout, stderr } = await zab(`--peer=${broken},${mended}`, `--path=${path}`);
+    ])("ZOOKEEPER-%d is reported for %s, and not for %s", async (report, broken, fixed, path) => {
+      const { stdout, stderr } = await zab(`--peer=${broken},${fixed}`, `--path=${path}`);
       const verdicts = stdout.split("\n").slice(-2);
       expect(verdicts, `${verdicts.join("; ")}\n${stderr}\n${stdout}`).toEqual([
         expect.stringContaining(`ZOOKEEPER-${report}`),

@@ -7,7 +7,7 @@ import { basename, join } from "node:path";
 import { expect, test } from "vitest";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import {
   create,
   damageSecond,

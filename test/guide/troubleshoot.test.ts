@@ -10,7 +10,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import { curl, unless } from "../../harness/processes/installed.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import { GUIDE } from "./blocks.ts";
 import {
   damageSecond,
@@ -43,7 +43,7 @@ interface Situation {
   /** The nodes that are served after the commands; default: all. */
   readonly kept?: readonly string[];
   /** What the operator does besides. */
-  mend?(first: ServerProcess): void;
+  fix?(first: ServerProcess): void;
 }
 
 const SITUATIONS: readonly Situation[] = [
@@ -53,7 +53,7 @@ const SITUATIONS: readonly Situation[] = [
     layouts: [false],
     says: "Cannot use",
     cause: (first) => first.set("dataLogDir", join(first.directory, "zoo.cfg")),
-    mend: (first) => first.set("dataLogDir", first.dataDir),
+    fix: (first) => first.set("dataLogDir", first.dataDir),
   },
   {
     title: "The log's volume is missing",
@@ -190,7 +190,7 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, () => {
   );
   test.each(casesInTurn(cases))(
     "$title: $says, dataLogDir $hasLogDir",
-    async ({ title, hasLogDir, servers, says, cause, mend, kept }) => {
+    async ({ title, hasLogDir, servers, says, cause, fix, kept }) => {
       await using ensemble = await filled(servers, hasLogDir);
       const first = ensemble.server(1);
 
@@ -202,7 +202,7 @@ describe.skipIf(!curl)(`the commands${unless(curl, "curl")}`, () => {
 
       await ensemble.stopAll();
       await type(title, ensemble);
-      mend?.(first);
+      fix?.(first);
       ensemble.startAll();
       await first.serves();
       expect(await nodesAt(first)).toEqual(kept ?? NODES);

@@ -32,7 +32,7 @@ const command = commandLine(
   than ${STEP_LIMIT_MS / 1000} s. It is then repeated on Apache ZooKeeper, to tell whose
   fault it is.
 
-  Without any argument, npm run check chooses a short form. With --nightly, or with options but no
+  Without any argument, npm run check runs a quick subset. With --nightly, or with options but no
   names, all libraries run. That needs pip, go, cargo, cmake and gcc, and the first run builds for
   some minutes.
 

@@ -8,7 +8,7 @@ import { unless } from "../../harness/processes/installed.ts";
 import { type Launcher, zoetropeLauncher } from "../../harness/processes/launch.ts";
 import { HOST } from "../../harness/processes/ports.ts";
 import { until } from "../../harness/processes/until.ts";
-import { casesInTurn } from "../../harness/share.ts";
+import { casesInTurn } from "../../harness/shard.ts";
 import { temporaryDirectory } from "../../harness/temporary-directory.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";

@@ -13,7 +13,7 @@ import { attach, attachingLacks } from "../../harness/processes/disk/strace.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { until } from "../../harness/processes/until.ts";
-import { EVERYTHING, parseShare, shareOf } from "../../harness/share.ts";
+import { EVERYTHING, parseShard, shardOf } from "../../harness/shard.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { connect } from "../../src/client/index.ts";
 import { messageOf } from "../../src/common/errors.ts";
@@ -32,13 +32,13 @@ const command = commandLine(
   .argument("[calls...]", "only these system calls, such as openat")
   .option("--follower", "use a follower instead of the leader")
   .option("--seed <n>", "chooses the errors, and how often a call fails", integer(0), 1)
-  .option("--share <i/n>", "only this part of the faults", parseShare);
+  .option("--shard <i/n>", "only this part of the faults", parseShard);
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-syscalls-"));
 const traceFile = join(directory, "trace");
 process.once("exit", () => rmSync(directory, { recursive: true, force: true }));
 
-await runTool(command, async (calls, { follower = false, seed, share = EVERYTHING }) => {
+await runTool(command, async (calls, { follower = false, seed, shard = EVERYTHING }) => {
   const lacks = openssl ? attachingLacks() : "openssl is not installed";
   if (lacks !== null) throw new UsageError(`This check cannot run: ${lacks}.`);
 
@@ -51,7 +51,7 @@ await runTool(command, async (calls, { follower = false, seed, share = EVERYTHIN
   const unknown = calls.find((call) => !known.has(call));
   if (unknown !== undefined) throw new UsageError(`${unknown} is not one of these calls.`);
   const wanted = all.filter(({ call }) => calls.length === 0 || calls.includes(call));
-  const faults = shareOf(wanted, share);
+  const faults = shardOf(wanted, shard);
 
   let failures = 0;
   for (const [index, fault] of faults.entries()) {

@@ -19,8 +19,8 @@ type Job = keyof typeof JOBS;
 
 const command = commandLine(
   "npm run check -- tiers",
-  `Runs the README's line, npm run faults && npm run check:linearizability, in a shell. The job
-  smoke is that line as it is (two minutes). In power-loss, the servers lose what they have not
+  `Runs the README's command, npm run faults && npm run check:linearizability, in a shell. The job
+  smoke is that command as is (two minutes). In power-loss, the servers lose what they have not
   synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The job
   nightly makes a run for each nemesis (an hour), and needs root. All but smoke need strace. Each
   run prints the command that repeats it, and is kept in the folder runs.

@@ -64,8 +64,8 @@ const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
 /** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
 
-/** The codes of the warnings with which a recovery mends a file, or does without it. */
-const MENDED_FILES = [
+/** The codes of the warnings with which a recovery fixes a file, or does without it. */
+const REPAIRED_FILES = [
   "TORN_RECORD",
   "SNAPSHOT_SKIPPED",
   "SNAPSHOT_AHEAD_OF_LOG",
@@ -397,7 +397,7 @@ export class Oracle implements Facts {
       level === "error" ||
       isUnreadable ||
       isNeedless ||
-      (MENDED_FILES.includes(code) && !this.#isStopped) ||
+      (REPAIRED_FILES.includes(code) && !this.#isStopped) ||
       message.startsWith("an event that its chart");
 
     if (this.quietSinceMs > this.clock.nowMs) this.tolerance.record(id, "fault in the ensemble");

@@ -87,7 +87,7 @@ export const RULES = {
     "A backup restores the committed tree, and old clients are told that their sessions are gone.",
   NoComplaint:
     "No server reports an error or an unreadable message, warns without a fault, " +
-    "mends a file that no fault has harmed, ends by itself or fails an assertion.",
+    "fixes a file that no fault has harmed, ends by itself or fails an assertion.",
 } as const;
 export type Rule = keyof typeof RULES;
 

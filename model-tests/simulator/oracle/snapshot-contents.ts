@@ -3,7 +3,7 @@
  * can be wrong in it, because the replay of the log sets nodes and ACLs again. But a backup, a
  * purge or Apache ZooKeeper may leave the file without that help.
  *
- * The server's loader is not used here: it is under test, and it mends what it reads.
+ * The server's loader is not used here: it is under test, and it fixes what it reads.
  */
 import { gunzipSync } from "node:zlib";
 import { textOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";

@@ -48,7 +48,7 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   { code: "ENOENT", cause: "damage", afterMs: 0 },
   { code: "unreadable files", cause: "damage", afterMs: 0 },
 
-  // A recovery mends what a power failure or a failed write has left, and works around damage.
+  // A recovery fixes what a power failure or a failed write has left, and works around damage.
   { code: "TORN_RECORD", cause: "torn write", afterMs: 0 },
   { code: "TORN_RECORD", cause: "damage", afterMs: 0 },
   { code: "SNAPSHOT_SKIPPED", cause: "damage", afterMs: 0 },

@@ -1,7 +1,7 @@
 /** Every recipe against its model, on the simulator. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
-import { shareOf, testShare } from "../../../harness/share.ts";
+import { shardOf, testShard } from "../../../harness/shard.ts";
 import { barrierModel, counterModel, doubleBarrierModel, queueModel } from "./exchanges.ts";
 import { cacheModel, groupModel } from "./followers.ts";
 import { electionModel, lockModel, permitModel, readWriteLockModel } from "./holders.ts";
@@ -39,9 +39,9 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const seed = SEED * MODELS.length + MODELS.findIndex(([other]) => other === name);
 
   // The models take turns at making all runs. The others make the first few.
-  const share = testShare();
-  const hasItsTurn = shareOf(MODELS, share).some(([other]) => other === name);
-  const runs = hasItsTurn ? RUNS : Math.ceil(RUNS / share.count);
+  const shard = testShard();
+  const hasItsTurn = shardOf(MODELS, shard).some(([other]) => other === name);
+  const runs = hasItsTurn ? RUNS : Math.ceil(RUNS / shard.count);
 
   const check = async (options: { seed: number; numRuns: number }): Promise<void> => {
     const parameters = { ...options, unbiased: true };

@@ -41,7 +41,7 @@ const command = commandLine(
     "a system property that the server will get, in addition to those in JVMFLAGS and java.env",
     (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   )
-  .option("--back", "plan the move back, from Zoetrope to Apache ZooKeeper");
+  .option("--back", "plan the rollback, from Zoetrope to Apache ZooKeeper");
 
 export const checkMigrationCommand = runnable(
   command,

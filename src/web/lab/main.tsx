@@ -84,7 +84,7 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
     setTimeout(() => setCopied(false), COPIED_NOTICE_MS);
   };
 
-  // One button cuts off the leader, or mends all cables if any is cut.
+  // One button cuts off the leader, or fixes all cables if any is cut.
   const isFullyConnected = ensemble.cutCables.size === 0;
   const switchCables = (): void => {
     if (isFullyConnected) {

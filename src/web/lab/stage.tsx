@@ -1,6 +1,6 @@
 /**
  * The lab's picture of the ensemble: servers in a circle, the network as cables between them, two
- * clients, and messages in transit. A click selects a server, or cuts or mends a cable.
+ * clients, and messages in transit. A click selects a server, or cuts or fixes a cable.
  */
 
 import { cableOf, type LabEnsemble, SHELL, WRITER } from "./lab-ensemble.ts";

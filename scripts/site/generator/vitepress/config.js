@@ -35,7 +35,7 @@ function renderForSearch(source, environment, markdown) {
 
 export default {
   title: "Zoetrope",
-  description: "A coordination service that every Apache ZooKeeper client can use unmodified.",
+  description: "A replacement for Apache ZooKeeper, written in TypeScript.",
   lang: "en",
   base,
   outDir,

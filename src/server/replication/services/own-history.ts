@@ -265,7 +265,7 @@ export class OwnHistory implements RoleHistory {
   avoid(leader: ServerId, loss: Loss): void {
     const { config, environment, logger } = this.#options;
 
-    // The operator may mend that server, and a quorum may follow it after all. So it gets another
+    // The operator may fix that server, and a quorum may follow it after all. So it gets another
     // chance after the time in which it must have established its epoch.
     const forMs = config.initLimitTicks * config.tickTimeMs;
     this.#avoided.set(leader, environment.monotonicMs() + forMs);
@@ -286,7 +286,7 @@ export class OwnHistory implements RoleHistory {
   leaderIsOutdated(leader: ServerId, epoch: Epoch, currentEpoch: Epoch): void {
     const { config, environment, logger } = this.#options;
 
-    // After a failed election this happens once or twice, and the next election mends it.
+    // After a failed election this happens once or twice, and the next election fixes it.
     this.#outdatedLeaders++;
     if (this.#outdatedLeaders < MAX_QUICK_ATTEMPTS) return;
     this.#avoided.set(leader, environment.monotonicMs() + config.tickTimeMs / 2);
