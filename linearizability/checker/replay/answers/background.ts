@@ -2,6 +2,8 @@
  * Finds the earlier writes that help a reader to understand a wrong answer: the last change of its
  * znode, and a failed write whose effect the servers may have kept.
  */
+
+import { max } from "d3-array";
 import { parentOf } from "../../../../spec/models/znode-tree.ts";
 import type { History } from "../../../history/history.ts";
 import { Op, type Operations, Outcome } from "../../../history/operations.ts";
@@ -11,10 +13,10 @@ import { type Effect, effectsOf, withoutNumber } from "../requests/effects.ts";
 import { type PathEvent, writesTo } from "../timeline/path-history.ts";
 import { Fate, type Timeline } from "../timeline/timeline.ts";
 
-/** What an answer is wrong about: a znode, its children, or the number of its next child. */
+/** What an answer is wrong about: a znode, its children, or its counter of their changes. */
 export interface Subject {
   readonly path: string;
-  readonly aspect: "znode" | "children" | "sequence";
+  readonly aspect: "znode" | "children" | "counter";
 }
 
 interface Background {
@@ -54,13 +56,15 @@ export function backgroundOf(
     }
   }
 
+  // A wrong counter stays wrong through later changes, until an answer shows it.
+  const since = aspect === "counter" ? lastSightOfCounter(operations, path, zxid) : last?.zxid;
   const failed = earlier
-    .filter((op) => timeline.orderedAt[op]! > (last?.zxid ?? 0))
+    .filter((op) => timeline.orderedAt[op]! > (since ?? 0))
     .findLast((op) => mayHaveLeftEffect(operations, op, i, subject));
   if (failed !== undefined) {
     text +=
-      ` ${text === "" ? "Earlier" : "After that"}, ${clientsRequest(operations, failed)} failed ` +
-      `with ${operations.err[failed]}, so it must have left no effect.`;
+      ` Also before that answer, ${clientsRequest(operations, failed)} failed with ` +
+      `${operations.err[failed]}, so it should have changed nothing.`;
   }
 
   return { text, ops: [last?.op ?? -1, failed ?? -1].filter((op) => op >= 0) };
@@ -76,13 +80,21 @@ function describeLastChange(operations: Operations, path: string, write: PathEve
   return ` The last change of ${path} was ${clientsRequest(operations, write.op)}${effect}.`;
 }
 
-/** For a sequence, only a numbered child counts, because its name shows the counter. */
 function changesChildren(operations: Operations, write: number, subject: Subject): boolean {
-  const isNumbered = ({ kind, path }: Effect) => kind === "create" && withoutNumber(path) !== null;
-  const counts = (effect: Effect) =>
-    concerns(effect, subject) && (subject.aspect === "children" || isNumbered(effect));
+  if (operations.outcome[write] !== Outcome.ok) return false;
+  return effectsOf(operations, write).some((effect) => concerns(effect, subject));
+}
 
-  return operations.outcome[write] === Outcome.ok && effectsOf(operations, write).some(counts);
+/** The zxid of the last earlier answer with the znode's Stat, or with a new child's number. */
+function lastSightOfCounter(operations: Operations, parent: string, before: number): number {
+  const { count, zxid, path, stat, created } = operations;
+  const showsCounter = (i: number): boolean => {
+    const name = created[i] ?? path[i]!;
+    return name === path[i] ? name === parent && stat[i]! >= 0 : parentOf(name) === parent;
+  };
+
+  const sights = zxid.subarray(0, count).filter((at, i) => at < before && showsCounter(i));
+  return max(sights) ?? 0;
 }
 
 /** Whether a failed write could explain the wrong answer to operation `i`. */

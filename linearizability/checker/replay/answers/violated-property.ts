@@ -57,7 +57,7 @@ export function blameWrite(
 
   const subject: Subject =
     wrongName || expected.startsWith("/")
-      ? { path: parentOf(wrongName ? path : expected), aspect: "sequence" }
+      ? { path: parentOf(wrongName ? path : expected), aspect: "counter" }
       : subjectOfDifference(path, expected, actual);
   const background = backgroundOf(history, timeline, i, subject);
 
@@ -97,7 +97,9 @@ function outcome(result: string): string {
 
 /** Some errors and some fields of a Stat depend on the children of a znode. */
 function subjectOfDifference(path: string, ...results: string[]): Subject {
-  const dependsOnChildren = /^(NOTEMPTY|cversion|pzxid|numChildren)/;
+  if (results[0]!.startsWith("cversion")) return { path, aspect: "counter" };
+
+  const dependsOnChildren = /^(NOTEMPTY|pzxid|numChildren)/;
   const isOfChildren =
     results.some((result) => dependsOnChildren.test(result)) && !results.includes("NONODE");
   return { path, aspect: isOfChildren ? "children" : "znode" };

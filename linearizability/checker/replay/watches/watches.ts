@@ -683,10 +683,15 @@ class WatchCheck {
           "a second one.",
       });
     } else {
+      const earlier = client.recent.findLast((other) => other.path === path);
+      const usedUp = earlier ? ` It had already got an event that ${describeChange(earlier)}.` : "";
       this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
         blamesLine: true,
+        eventLines: earlier ? [earlier.line] : [],
         ops,
-        summary: `${describeEvent(event)}. But it had no watch that waited for such an event.`,
+        summary:
+          `${describeEvent(event)}. But it had no watch that waited for such an ` +
+          `event.${usedUp}`,
       });
     }
   }
