@@ -20,7 +20,7 @@ import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { formatLatency, formatMoment } from "./numbers.ts";
 
-/** Longer requests are abbreviated in a narrative. */
+/** Longer requests and answers are abbreviated in a narrative. */
 const MAX_REQUEST_LENGTH = 90;
 
 /** Only this many violations are explained, because shrinking one can take seconds. */
@@ -206,7 +206,8 @@ function narrativeOf(
       text:
         `${at(history, operations.invoked[i]!, operations.invokeLine[i]!)}  ` +
         `client ${operations.proc[i]}  ` +
-        `${shortened(describeRequest(operations, i))} ${describeAnswer(operations, i)}, ` +
+        `${shortened(describeRequest(operations, i))} ` +
+        `${shortened(describeAnswer(operations, i))}, ` +
         `${end}${place}${mark}`,
     });
   }

@@ -7,7 +7,7 @@
  */
 import { min, rollup, sort } from "d3-array";
 import type { History } from "../../history/history.ts";
-import type { Property, Violation } from "../findings/violation.ts";
+import { isOfSearch, type Property, type Violation } from "../findings/violation.ts";
 import type { MergedLog } from "../replay/logs/merged-log.ts";
 import { holeAt } from "./lost-txns.ts";
 
@@ -47,7 +47,7 @@ export function earliestFirst(
   const eventOf = (violation: Violation) => (log && holeAt(log, violation.zxid)) ?? violation;
   const moments = rollup(
     violations,
-    (ofEvent) => min(ofEvent, (violation) => momentOf(violation, history))!,
+    (ofEvent) => min(ofEvent, (violation) => momentOf(violation, history, log))!,
     eventOf,
   );
 
@@ -55,11 +55,14 @@ export function earliestFirst(
 }
 
 /** A violation that has no place in the history comes after its end. */
-function momentOf(violation: Violation, history: History): number {
+function momentOf(violation: Violation, history: History, log: MergedLog | null): number {
   const { rule, anomaly, line, zxid, crashedServer } = violation;
 
   // These show that something went wrong, but neither what nor when.
   if (rule === "digests" || anomaly === "no legal order") return history.lines;
+
+  // The search does not read the logs, so it may blame an answer that they prove right.
+  if (log !== null && isOfSearch(violation)) return history.lines;
 
   if (crashedServer !== undefined) {
     const exit = history.servers.find(

@@ -179,11 +179,15 @@ export function blameRead(
         `${state}, so it should have been: ${expected}.`
       : `${clientDid(operations, i)}. ${state}, in which ${truth}.`;
 
+  const isEphemeralGone = anomaly === "read misses a node" && tree.nodes.get(path)!.owner !== null;
+  const owner = isEphemeralGone ? " That node is ephemeral, and its session had not ended." : "";
+  const origin = anomaly === "read of what was never written" ? originOfValue(history, i) : "";
+
   const violation: Violation = {
     property,
     rule: "5 reads",
     anomaly,
-    summary: contradiction + background.text,
+    summary: contradiction + owner + origin + background.text,
     expected,
     actual,
     ops: [i, ...new Set(others.filter((op) => op !== i))],
@@ -199,6 +203,19 @@ export function blameRead(
     `${clientDid(operations, i)}. But ${clientsRequest(operations, later)} was sent only after ` +
     "that read.";
   return { ...violation, anomaly: "read from the future", summary, ops: [i, later] };
+}
+
+/** A further sentence, if the value that a read has returned was meant for one other znode. */
+function originOfValue({ operations }: History, i: number): string {
+  const { op, path, data } = operations;
+  if (op[i] !== Op.getData || !data[i]) return "";
+
+  const writes = range(i).flatMap((write) =>
+    effectsOf(operations, write).filter((effect) => effect.data === data[i]),
+  );
+  const [only] = writes;
+  const isMixedUp = writes.length === 1 && only!.path !== path[i];
+  return isMixedUp ? ` ${quote(only!.data)} was sent for another znode, ${only!.path}.` : "";
 }
 
 /** The existence or the value of the znode, if the read gets one of them wrong. */

@@ -33,7 +33,7 @@ import {
   StatOffset,
 } from "../../../history/operations.ts";
 import { recordedValue, sizeOfValue } from "../../../history/values.ts";
-import { describeDifference, quote } from "../../findings/describe.ts";
+import { counted, describeDifference, quote } from "../../findings/describe.ts";
 import type { Findings } from "../../findings/violation.ts";
 import { effectsOf } from "../requests/effects.ts";
 import {
@@ -389,7 +389,9 @@ class Replay {
 
     if (operations.outcome[i] === Ended.fail) {
       if (outcome.err !== operations.err[i]) {
-        this.#reportWrongWrite(i, outcome.err ?? "success", operations.err[i]!);
+        // If there is a txn, it has been found right already.
+        const success = this.#timeline.txn === null ? "success" : "success, as the logs show";
+        this.#reportWrongWrite(i, outcome.err ?? success, operations.err[i]!);
       }
       return;
     }
@@ -447,6 +449,13 @@ class Replay {
     }
     if (shouldFail) {
       this.#reportWrongWrite(i, codes.join(", "), "success", "C3");
+      return;
+    }
+
+    // A history need not record the results at all.
+    if (operations.op[i] === Op.multi && results.length > 0 && results.length !== outcomes.length) {
+      const describe = (count: number) => `an answer with ${counted(count, "part")}`;
+      this.#reportWrongWrite(i, describe(outcomes.length), describe(results.length), "C3");
       return;
     }
 
@@ -530,6 +539,12 @@ class Replay {
   /** Compares a successful txn with its request. Returns the expected and the logged value. */
   #txnDifference(i: number, { body }: Txn, outcome: Outcome): [string, string] | null {
     const { operations } = this.#history;
+    if (body.type === OpCode.multi && operations.op[i] === Op.multi) {
+      const asked = effectsOf(operations, i).length;
+      const logged = body.txns.filter(({ type }) => type !== OpCode.check).length;
+      if (logged !== asked) return [counted(asked, "change"), counted(logged, "change")];
+    }
+
     if (body.type === OpCode.setData) {
       if (body.version !== outcome.stat?.version) {
         return [`version ${outcome.stat?.version}`, `version ${body.version}`];
