@@ -55,7 +55,8 @@ export async function setAclOfSubtree(
       scope.showProgress(() => `Changed ${count} ACLs`);
     } catch (error) {
       // Without its connection, the command would skip many nodes, and still end with success.
-      if (!(error instanceof ZooKeeperError) || zk.state !== "connected") throw error;
+      const isCutOff = error instanceof ConnectionLoss || zk.state !== "connected";
+      if (!(error instanceof ZooKeeperError) || isCutOff) throw error;
       scope.printErrorLine(withoutAdvice(error));
       await scope.untilPrinted();
     }
