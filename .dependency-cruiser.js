@@ -120,7 +120,7 @@ const LAYERS = {
   "src/web/viewer": { imports: [] },
   "src/cli/backup": {
     imports: [...DATA_FILES, "src/server/tree/store", "src/client"],
-    packages: [],
+    packages: ["crypto"],
   },
   "src/cli": {
     imports: [

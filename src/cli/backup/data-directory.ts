@@ -6,6 +6,8 @@
  * The commands for backups and damaged directories use it to list the files, to read the logged
  * txns, and to rebuild the tree as it was after any txn.
  */
+
+import { createHash } from "node:crypto";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import {
   type Epoch,
@@ -385,17 +387,25 @@ export class DataDirectory {
    * them.
    */
   async #laterTxnIn(tree: DataTree, limit: Zxid): Promise<Zxid | null> {
-    // A node that is created after the limit is rightly missing from the tree.
-    const createdLater = new Set<string | null>();
+    // A node that is created after the limit is rightly missing from the tree. Such nodes are
+    // remembered only while they exist, and by a hash, because their paths can fill the heap.
+    const createdLater = new Set<string>();
+    const keyOf = (path: string) => createHash("sha256").update(path).digest("binary");
 
     const hasEffectOf = (body: TxnBody): boolean => {
       if (body.type === OpCode.multi) return body.txns.some(hasEffectOf);
 
       const isCreate = "parentCVersion" in body;
-      if (isCreate) createdLater.add(body.path);
+      if (isCreate && body.path !== null) createdLater.add(keyOf(body.path));
 
       return pathsChangedWithoutZxid(body).some((path) => {
-        if (path === null || createdLater.has(path)) return false;
+        if (path === null) return false;
+
+        const key = keyOf(path);
+        if (createdLater.has(key)) {
+          if (body.type !== OpCode.setACL) createdLater.delete(key);
+          return false;
+        }
 
         const node = tree.get(path);
         if (node === undefined) return true;
