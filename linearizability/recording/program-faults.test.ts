@@ -52,3 +52,27 @@ test("a session counts while it reconnects, but not after its close", () => {
   faults.answered("0x1", { op: "closeSession", args: {} }, {});
   expect(faults.sessions()).toEqual([]);
 });
+
+test("a frequent write does not use up the lost answer of a rare one", () => {
+  const faults = new ProgramFaults();
+  const loses = (path: string, version: number) =>
+    faults.losesAnswerTo({ op: "setData", args: { path, data: "", version } });
+  faults.loseAnswers();
+
+  expect(loses("/shard1", -1)).toBe(true);
+  expect(loses("/shard2", -1), "another of a few nodes").toBe(true);
+  expect(loses("/shard1", 4), "with a condition").toBe(true);
+  expect(loses("/shard1", 5), "the retry").toBe(false);
+});
+
+test("the owner of a contended node is cut off before an older member of a group", () => {
+  const faults = new ProgramFaults();
+  for (const session of ["0x1", "0x2"]) faults.connected({ session, timeoutMs: 1, reset() {} });
+  const create = (path: string, mode: "ephemeral" | "ephemeralSequential") =>
+    ({ op: "create", args: { path, data: null, mode } }) as const;
+
+  faults.answered("0x1", create("/members/", "ephemeralSequential"), {});
+  faults.answered("0x2", create("/leader", "ephemeral"), {});
+  faults.answered("0x1", create("/leader", "ephemeral"), null);
+  expect(faults.victim()).toMatchObject({ session: "0x2", owns: "/leader" });
+});

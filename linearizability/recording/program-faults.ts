@@ -25,7 +25,9 @@ interface Victim extends ProgramSession {
 interface Ephemeral {
   readonly session: string;
 
-  /** Whether it looks like a lock: it is sequential, or another session has asked for it. */
+  readonly isSequential: boolean;
+
+  /** Whether another session has tried to create it, or has watched it. */
   isContended: boolean;
 }
 
@@ -98,11 +100,10 @@ export class ProgramFaults {
   /** Whether the answer to this operation, which has succeeded, must not reach the program. */
   losesAnswerTo(operation: Operation): boolean {
     const changesTree = isWrite(Op[operation.op]) && operation.op !== "closeSession";
-    const setsWatch = "watch" in operation.args && operation.args.watch;
-    if (!changesTree && !setsWatch) return false;
+    if (!changesTree && !setsWatch(operation)) return false;
     if (this.sparesParents && this.#createsMissingParent(operation)) return false;
 
-    const kind = partsOf(operation).map(kindOf).join();
+    const kind = kindOf(operation);
     const loses = this.#losesNext.get(kind) ?? this.#losesNewKinds;
     this.#losesNext.set(kind, false);
     if (loses) this.#lostAnswerAtMs = performance.now();
@@ -165,7 +166,11 @@ export class ProgramFaults {
     const bySession = new Map(this.sessions().map((live) => [live.session, live]));
     const owned = [...this.#ephemerals].filter(([, { session }]) => bySession.has(session));
 
-    const [path, node] = owned.find(([, { isContended }]) => isContended) ?? owned[0] ?? [];
+    const [path, node] =
+      owned.find(([, { isContended }]) => isContended) ??
+      owned.find(([, { isSequential }]) => isSequential) ??
+      owned[0] ??
+      [];
     const connection = node ? bySession.get(node.session) : [...this.connections].at(-1);
     return connection === undefined ? null : { ...connection, owns: path ?? null };
   }
@@ -189,13 +194,15 @@ export class ProgramFaults {
       if (!("path" in args)) continue;
 
       const known = this.#ephemerals.get(args.path);
-      if (known !== undefined && known.session !== session) known.isContended = true;
+      const competes = op === "create" || setsWatch(operation);
+      if (competes && known !== undefined && known.session !== session) known.isContended = true;
       if (result === null || op !== "create") continue;
 
       const path = (results[at] as SubResult | undefined)?.path ?? args.path;
       this.#ephemerals.delete(path);
       if (args.mode.startsWith("ephemeral")) {
-        this.#ephemerals.set(path, { session, isContended: args.mode === "ephemeralSequential" });
+        const isSequential = args.mode === "ephemeralSequential";
+        this.#ephemerals.set(path, { session, isSequential, isContended: false });
       }
     }
   }
@@ -207,8 +214,19 @@ function partsOf(operation: Operation): readonly (Operation | KeeperOperation)[]
 }
 
 /** Paths that differ only in names with numbers or random ids come from the same line of code. */
-function kindOf({ op, args }: Operation | KeeperOperation): string {
-  const names = "path" in args ? args.path.split("/") : [];
-  const pattern = names.map((name) => (/\d/.test(name) ? "*" : name)).join("/");
-  return `${op} ${"mode" in args ? args.mode : ""} ${pattern}`;
+function kindOf(operation: Operation): string {
+  // Nodes such as `shard1` and `shard2` are few, so a write to each of them can be tried.
+  const generated = operation.op === "setData" ? /\d.*\d/ : /\d/;
+
+  const kinds = partsOf(operation).map(({ op, args }) => {
+    const names = "path" in args ? args.path.split("/") : [];
+    const pattern = names.map((name) => (generated.test(name) ? "*" : name)).join("/");
+    const isConditional = "version" in args && args.version >= 0;
+    return `${op} ${"mode" in args ? args.mode : ""} ${pattern} ${isConditional}`;
+  });
+  return kinds.join();
+}
+
+function setsWatch({ args }: Operation): boolean {
+  return "watch" in args && args.watch === true;
 }

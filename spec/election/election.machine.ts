@@ -60,8 +60,8 @@ const MAX_NOTIFICATION_INTERVAL_MS = 1600;
 
 /**
  * With an election every millisecond, this round would be reached after 9000 years. Votes of later
- * rounds are invalid and are dropped earlier (src/server/replication/links/plausibility-checks.ts). The
- * limit keeps the round within the range of safe integers.
+ * rounds are invalid and are dropped earlier (src/server/replication/links/plausibility-checks.ts).
+ * The limit keeps the round within the range of safe integers.
  */
 export const MAX_ROUND = 2 ** 48;
 

@@ -86,11 +86,15 @@ export function diagnose(history: History, stuck: Stuck): Violation {
   if (oldest === null) return undiagnosed(history, { ...stuck, op: culprit });
 
   // A value that nobody has committed has missed nothing, and is best compared with the current
-  // one.
+  // one. So is a list, if the oldest state is one from before its znode was created.
+  const isOldestTooOld =
+    operations.op[culprit] === Op.getChildren &&
+    oldest.missed === null &&
+    oldest.expected === "NONODE";
   const current =
-    uncommittedIn(history, oldest) &&
+    (isOldestTooOld || uncommittedIn(history, oldest)) &&
     evidenceIn((variant) => variant.withAnyAnswerTo(culprit).withFreshRead(culprit));
-  const evidence = current?.path === oldest.path ? current : oldest;
+  const evidence = current && (isOldestTooOld || current.path === oldest.path) ? current : oldest;
 
   const [[property, anomaly], ...others] = new Namer(history, stuck, evidence).names();
 
@@ -220,7 +224,8 @@ class Namer {
     const ifLegal = (variant: Variant, ...names: Name[]): Name[] =>
       variant.isLegal() ? names : [];
 
-    const ephemerals = sessionEnd === null ? NAMES.vanishes : NAMES.outlives;
+    const showsEphemeral = this.#evidence.aspect === "present" && missed === null && shown?.owner;
+    const ephemerals = sessionEnd !== null || showsEphemeral ? NAMES.outlives : NAMES.vanishes;
     const isBehind = isOfRead && reason?.kind === "own write" && (shown?.op ?? -1) < culprit;
     const fifo = isBehind ? NAMES.ownWrite : NAMES.writeOrder;
     const ofOrder = [

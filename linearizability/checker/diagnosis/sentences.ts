@@ -63,7 +63,7 @@ class Narrator {
 
   /** Returns the rest of the first sentence, and the beginning of the second. */
   #explanation(): readonly [circumstance: string, cause: string] {
-    const { path, aspect, expected, actual, missed, sessionEnd } = this.#evidence;
+    const { path, aspect, expected, actual, missed, shown, sessionEnd } = this.#evidence;
 
     const unreal = this.#whyNotShown();
     if (unreal !== null) return ["", unreal];
@@ -71,6 +71,9 @@ class Narrator {
     if (sessionEnd !== null) {
       const end = sessionEnd < 0 ? "had expired" : `had been closed by ${this.#client(sessionEnd)}`;
       return [this.#afterUpdate(), `${path} is ephemeral, and its session ${end}`];
+    }
+    if (missed === null && shown !== null) {
+      return ["", "no order of the earlier operations leads to that state"];
     }
     if (missed === null) return ["", `nothing had created ${path} by then`];
 

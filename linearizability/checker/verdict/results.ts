@@ -19,6 +19,7 @@ import {
   type Unit,
 } from "../findings/promises.ts";
 import type { Property } from "../findings/violation.ts";
+import { Fate } from "../replay/timeline/timeline.ts";
 import { countsAsWork } from "../run/figures.ts";
 import { clientOf } from "../search/constraints.ts";
 import { createsEphemeral } from "../search/entries.ts";
@@ -175,6 +176,9 @@ function countsOf({ history, replay, manifest, experience }: Judgement): Record<
     .subarray(0, operations.count)
     .filter((_, i) => counts(i) && operations.outcome[i] === Outcome.ok);
 
+  const wasExecuted = (i: number) =>
+    operations.outcome[i] === Outcome.ok || replay?.timeline.fate[i] === Fate.resolved;
+
   return {
     operations: answered.length,
     writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
@@ -183,7 +187,7 @@ function countsOf({ history, replay, manifest, experience }: Judgement): Record<
     syncs: syncsOf(history, counts, { hasZxids: replay !== null }),
     "watch events": events.length,
     "ephemeral nodes": range(operations.count).filter(
-      (i) => operations.outcome[i] === Outcome.ok && createsEphemeral(operations, i),
+      (i) => wasExecuted(i) && createsEphemeral(operations, i),
     ).length,
     sessions: new Set(sessions).size,
     transactions: replay?.log?.count ?? 0,

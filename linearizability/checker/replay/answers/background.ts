@@ -17,6 +17,9 @@ import { Fate, type Timeline } from "../timeline/timeline.ts";
 export interface Subject {
   readonly path: string;
   readonly aspect: "znode" | "children" | "counter";
+
+  /** Whether the answer shows too few changes, which no failed write can explain. */
+  readonly isBehind?: boolean;
 }
 
 interface Background {
@@ -104,7 +107,7 @@ function mayHaveLeftEffect(
   i: number,
   subject: Subject,
 ): boolean {
-  if (operations.outcome[write] !== Outcome.fail) return false;
+  if (operations.outcome[write] !== Outcome.fail || subject.isBehind) return false;
   const effects = effectsOf(operations, write);
 
   const hasReadValue = operations.op[i] === Op.getData && operations.outcome[i] === Outcome.ok;

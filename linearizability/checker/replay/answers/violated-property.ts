@@ -96,13 +96,18 @@ function outcome(result: string): string {
 }
 
 /** Some errors and some fields of a Stat depend on the children of a znode. */
-function subjectOfDifference(path: string, ...results: string[]): Subject {
-  if (results[0]!.startsWith("cversion")) return { path, aspect: "counter" };
+function subjectOfDifference(
+  path: string,
+  ...results: [expected: string, actual: string]
+): Subject {
+  const [expected, actual] = results.map((result) => Number(/version (\d+)/.exec(result)?.[1]));
+  const isBehind = actual! < expected!;
+  if (results[0]!.startsWith("cversion")) return { path, aspect: "counter", isBehind };
 
   const dependsOnChildren = /^(NOTEMPTY|pzxid|numChildren)/;
   const isOfChildren =
     results.some((result) => dependsOnChildren.test(result)) && !results.includes("NONODE");
-  return { path, aspect: isOfChildren ? "children" : "znode" };
+  return { path, aspect: isOfChildren ? "children" : "znode", isBehind };
 }
 
 /** For a multi: the znode of the first part with a wrong result, or else of its first part. */
@@ -167,7 +172,12 @@ export function blameRead(
       ? classifyNodeRead(history, tree, i, writes, lastWrite)
       : classifyExistence(writes, lastWrite, tree.nodes.has(path));
 
-  const background = backgroundOf(history, timeline, i, subjectOfDifference(path, expected));
+  const background = backgroundOf(
+    history,
+    timeline,
+    i,
+    subjectOfDifference(path, expected, actual),
+  );
   const others = [...background.ops, evidence?.op ?? -1].filter((op) => op >= 0);
 
   // If the value or the existence is wrong, the Stat would only distract.

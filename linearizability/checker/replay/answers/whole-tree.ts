@@ -640,7 +640,7 @@ class Replay {
       summary:
         `When the session ${this.#history.operations.sessions.text(sessionId)} ended, the ` +
         `servers deleted the wrong ephemeral nodes. Transaction ${formatZxid(zxid as Zxid)} ` +
-        `lists ${actual}. But the session owned ${expected}.`,
+        `has ${actual}. But it should have ${expected}.`,
       expected,
       actual,
       ops: [],

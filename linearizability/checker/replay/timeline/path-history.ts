@@ -8,6 +8,7 @@ import type { SubWrite, Write } from "../../../../spec/models/znode-tree.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../../history/history.ts";
 import { Op, Outcome } from "../../../history/operations.ts";
+import { type Effect, effectsOf, withoutNumber } from "../requests/effects.ts";
 import { requestOf, writeOf } from "../requests/model-writes.ts";
 import type { Timeline } from "./timeline.ts";
 
@@ -67,8 +68,8 @@ function created(part: SubWrite, op: number, { operations }: History): string | 
 }
 
 /**
- * Whether the session that ends at this row owns the node. The txn's list of nodes decides; without
- * that list, the node's last create does.
+ * Whether the session that ends at this row owns the node. The txn's list of nodes may be missing or
+ * wrong, so the node's last create counts too.
  */
 function closes(
   path: string,
@@ -78,7 +79,7 @@ function closes(
   timeline: Timeline,
 ): boolean {
   const body = timeline.txn?.(row).body;
-  if (body?.type === OpCode.closeSession && body.paths !== null) return body.paths.includes(path);
+  if (body?.type === OpCode.closeSession && body.paths?.includes(path)) return true;
 
   const last = writes.findLast(({ kind }) => kind !== "setData" && kind !== "other");
   if (
@@ -89,7 +90,7 @@ function closes(
     return false;
   }
 
-  const request = requestOf(operations, last.op);
-  const parts = request?.op === "multi" ? request.ops : [request as SubWrite];
-  return parts.some((part) => part.op === "create" && String(part.mode).startsWith("ephemeral"));
+  const isOfNode = ({ path: named, unnumbered }: Effect) =>
+    named === (unnumbered ? withoutNumber(path) : path);
+  return effectsOf(operations, last.op).some((effect) => effect.owner !== 0 && isOfNode(effect));
 }

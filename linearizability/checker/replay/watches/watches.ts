@@ -233,12 +233,7 @@ class WatchCheck {
 
   /** Events that are still overdue at the end of a connection were lost. */
   #connectionOver(client: Client): void {
-    for (const watch of client.overdue) {
-      this.#lost.push(watch);
-
-      // The client still waits, so it may rightly get the event on its next connection.
-      if (!watch.isPersistent) client.possible.add(watch);
-    }
+    for (const watch of client.overdue) this.#lost.push(watch);
     client.overdue.length = 0;
   }
 
@@ -481,11 +476,14 @@ class WatchCheck {
 
       if (watch.due <= zxid) {
         watch.overdueBy = i;
-        client.overdue.push(watch.asOverdue());
+        const overdue = watch.asOverdue();
+        client.overdue.push(overdue);
         if (watch.isPersistent) {
           watch.skipTo(zxid);
         } else {
+          // The client still waits, so it may rightly get the event of a later change.
           client.watches.delete(key);
+          client.possible.add(overdue);
         }
       }
       client.nextDue = Math.min(client.nextDue, watch.due);
@@ -578,6 +576,7 @@ class WatchCheck {
     if (at < 0) return false;
 
     const [watch] = client.overdue.splice(at, 1);
+    client.possible.delete(watch!);
     this.#report(
       "W1 event before reply",
       "event after the reply that reflects it",
