@@ -161,8 +161,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("an arrow shows its action of the proof, which leads to its source and back to the chart", async () => {
     await page.goto(`${INDEX}#follower`);
-    await pane("follower").hover();
-    await page.mouse.wheel(0, 600);
+    await button("Open following.synchronization").click();
+    await button("Fit").click();
     await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
     await details().getByText("Implements ackNewLeader of the proof").click();
     await details().getByText("all that was sent before NEWLEADER is on the disk").waitFor();
@@ -219,6 +219,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(`${INDEX}#follower`);
     const inner = button("following.synchronization.awaitingPlan");
 
+    await button("Open following.synchronization").click();
+    await inner.waitFor();
     await button("Fit").click();
     await button("Close following.synchronization").click();
     await inner.waitFor({ state: "detached" });
@@ -269,6 +271,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("a search opens the box that hides its state", async () => {
     await page.goto(`${INDEX}#follower`);
+    await button("Open following.synchronization").press("Enter");
     await button("Close following.synchronization").press("Enter");
     await page.getByLabel("Search").fill("awaitingUpToDate");
     await page.keyboard.press("Enter");
