@@ -3,7 +3,7 @@
  * steps of their statecharts), and the problems that `npm run faults` itself noticed.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { readJsonFile, readLines } from "../../../src/cli/json-files.ts";
 import type { Program, RunManifest } from "../../history/format.ts";
 import { RunSummary, SUMMARY_FILE } from "../../history/format.ts";
@@ -11,6 +11,7 @@ import type { History } from "../../history/history.ts";
 import { serverPath } from "../../history/run-folder.ts";
 import { checkTraces } from "../../traces/check.ts";
 import { RULES } from "../../traces/violation.ts";
+import { hex } from "../findings/describe.ts";
 import type { Doubt, Violation } from "../findings/violation.ts";
 
 export interface TraceCheck {
@@ -23,6 +24,9 @@ export interface TraceCheck {
 }
 
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
+
+/** The event of the peer chart for a digest that does not match. */
+const TREE_DIFFERS = /"type":"TREE_DIFFERS","zxid":(\d+)/;
 
 /** The beginning of the finding about a crash (harness/processes/crashes.ts). */
 const CRASH = /^server (\d+) ended by itself/i;
@@ -48,8 +52,11 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   const counts =
     `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ` +
     `${verdict.lives} starts`;
+
+  const hasRotted = history.faults.some(({ nemesis }) => nemesis === "bit-rot");
+  const mismatches = hasRotted ? [] : files.flatMap((file) => digestMismatchIn(folder, file) ?? []);
   if (verdict.violation === null) {
-    return { result: "accepted", summary: counts, violations: [], took };
+    return { result: "accepted", summary: counts, violations: mismatches, took };
   }
 
   const { file, line, found, expected, rule } = verdict.violation;
@@ -67,9 +74,34 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   return {
     result: "refused",
     summary: `${counts}; refused by ${rule}`,
-    violations: [violation],
+    violations: [...mismatches, violation],
     took,
   };
+}
+
+/**
+ * A server that finds its tree wrong repairs itself, often before any client has seen that. If no
+ * fault has damaged its files, the cause is a bug all the same.
+ */
+function digestMismatchIn(folder: string, file: string): Violation | null {
+  for (const line of readLines(file)) {
+    const zxid = Number(TREE_DIFFERS.exec(line)?.[1] ?? -1);
+    if (zxid < 0) continue;
+
+    return {
+      property: "I10 digests agree",
+      rule: "digests",
+      anomaly: "server finds its own tree wrong",
+      summary:
+        `After transaction ${hex(zxid)}, a server found that its znodes differ from those of the ` +
+        "others. But no fault had damaged its files. See " +
+        `${relative(folder, dirname(file))}/server.log.`,
+      ops: [],
+      line: -1,
+      zxid,
+    };
+  }
+  return null;
 }
 
 /**
