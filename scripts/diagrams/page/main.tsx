@@ -34,8 +34,9 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
   const views = viewsOf(chartData, name);
   const introduction = INTRODUCTIONS[name];
 
-  // The details of a selection take the place of the rule.
-  const showsRule = views.length === 1 && views[0]!.rule !== "" && selection === null;
+  // A chart that needs the whole height has its rule at the side, where details take its place.
+  const { rule = "", opensWhole = false } = views.length === 1 ? views[0]! : {};
+  const showsRule = rule !== "" && (selection === null || !opensWhole);
 
   const select = (next: Selection | null): void => {
     // A single pane changes to the view that contains the selection.
@@ -116,7 +117,7 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
             showsCoverage={showsCoverage}
             setShowsCoverage={setShowsCoverage}
           />
-          <div class="chart">
+          <div class={opensWhole ? "chart tall" : "chart"}>
             <Viewer
               key={views.length > 1 ? name : views[0]?.chart}
               chartData={chartData}
@@ -125,7 +126,7 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
               select={select}
               showsCoverage={showsCoverage}
             />
-            {showsRule && <p class="rule">{views[0]!.rule}</p>}
+            {showsRule && <p class="rule">{rule}</p>}
           </div>
         </>
       ) : (
