@@ -377,14 +377,21 @@ async function injectInTurns(
 
   // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
   const minTurns = Math.min(turns.length, faultsIn(plan));
+  let last: Nemesis = loseAnswers;
   for (let turn = 0; turns.length > 0; turn++) {
-    if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) return;
+    if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) break;
 
     for (const nemesis of turns[turn % turns.length]!) {
       if (injector.over) return;
       await tryToInject(injector, nemesis, holdMs);
       await injector.rest(forProgram.includes(nemesis) ? PROGRAM_REST_MS : restMs);
+      last = nemesis;
     }
+  }
+
+  // A fault of the servers can expire sessions too, and so clear away what lost answers have left.
+  if (nemeses.includes(loseAnswers) && last !== loseAnswers && !injector.over) {
+    await tryToInject(injector, loseAnswers, holdMs);
   }
 }
 

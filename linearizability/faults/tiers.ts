@@ -10,6 +10,7 @@ import { formatAddress } from "../../src/client/io.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
+import { loseAnswers } from "../nemeses/program.ts";
 import type { ProgramPlan } from "./program.ts";
 
 /** Everything that decides one run. */
@@ -148,6 +149,9 @@ const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSecon
 const REST_MS = 7500;
 const HEAL_MS = 8000;
 
+/** A program gets longer after its last lost answers, so that its watchdog can notice the harm. */
+const WATCHDOG_MS = 30_000;
+
 /**
  * Duration in ms of the fault-free start, during which the workloads' normal throughput is
  * measured. A program may end at any time, so it meets its first fault sooner.
@@ -180,7 +184,7 @@ export function planRun(asked: Asked): RunPlan {
     ...asked,
     holdMs: holdMsOf(asked),
     restMs: REST_MS,
-    healMs: HEAL_MS,
+    healMs: nemesis.includes(loseAnswers.name) ? WATCHDOG_MS : HEAL_MS,
     floors: floorsOf(asked),
     command: `npm run faults -- ${quoted(...options, ...system.args)}`,
   };
