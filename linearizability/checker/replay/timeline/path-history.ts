@@ -68,8 +68,8 @@ function created(part: SubWrite, op: number, { operations }: History): string | 
 }
 
 /**
- * Whether the session that ends at this row owns the node. The txn's list of nodes may be missing or
- * wrong, so the node's last create counts too.
+ * Whether the session that ends at this row owns the node. The txn's list of nodes may be missing
+ * or wrong, so the node's last create counts too.
  */
 function closes(
   path: string,
