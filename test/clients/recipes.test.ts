@@ -114,7 +114,7 @@ for (const { name, classPath } of SERVERS) {
     test("a holder keeps its lock while its own reads fill the link for longer than a lease", async () => {
       const data = Buffer.alloc(10_000);
       await other.create("/large");
-      await Promise.all(
+      const paths = await Promise.all(
         Array.from({ length: 1000 }, (_, index) => other.create(`/large/${index}`, data)),
       );
 
@@ -122,9 +122,10 @@ for (const { name, classPath } of SERVERS) {
       await using zk = connect(proxy.address, { sessionTimeoutMs: 6000 });
       const lease = await acquireLock(zk, "/filling");
 
+      // The answers take 5 s, and a lease lasts 3.6 s. All reads are asked for at once: between
+      // smaller batches, a renewal would get through without overtaking anything.
       proxy.link.back.disturb({ bytesPerSecond: 2e6 });
-      await using cache = await TreeCache.of(zk, "/large");
-      expect(cache.size).toBe(1001);
+      await Promise.all(paths.map((path) => zk.getData(path)));
       expect(lease.state).toBe("holding");
     });
 
