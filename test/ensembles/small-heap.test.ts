@@ -14,10 +14,13 @@ const WATCHES = {
     op.addWatch(`/${n.toString(2).padStart(24, "0")}`, AddWatchMode.persistentRecursive),
 };
 
+/** On every version of Node, the young generation is as large as Node 24 makes it: 192 MiB. */
+const HEAP = ["--max-old-space-size=64", "--max-semi-space-size=64"];
+
 test.for(Object.entries(WATCHES))(
   "a server with a heap of 64 MB survives four clients with %s",
   async ([, watch]) => {
-    const launcher = zoetropeLauncher({ nodeArgs: ["--max-old-space-size=64"] });
+    const launcher = zoetropeLauncher({ nodeArgs: HEAP });
     await using ensemble = await startEnsemble({ servers: 1, launcher });
     const port = ensemble.server(1).clientPort;
 

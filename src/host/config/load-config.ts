@@ -6,7 +6,6 @@
 import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, resolve } from "node:path";
-import { getHeapStatistics } from "node:v8";
 import { parseServerId } from "../../../spec/vocabulary.ts";
 import {
   ConfigError,
@@ -22,6 +21,7 @@ import type { TlsSettings } from "../../server/config/settings.ts";
 import { makeDirectory } from "../disk/directories.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
+import { heapLimitBytes } from "../heap-limit.ts";
 import { memoryLimitBytes } from "../host-facts.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
 
@@ -137,7 +137,7 @@ export function withAbsolutePaths(config: ServerConfig): ServerConfig {
 }
 
 function availableMemory(): Memory {
-  return { processBytes: memoryLimitBytes(), heapBytes: getHeapStatistics().heap_size_limit };
+  return { processBytes: memoryLimitBytes(), heapBytes: heapLimitBytes() };
 }
 
 /**

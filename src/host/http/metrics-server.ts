@@ -9,6 +9,7 @@ import { MinMaxSum } from "../../common/telemetry/series.ts";
 import { exposition } from "../../server/admin/exposition.ts";
 import { exportedMetrics, gauge, type Metric } from "../../server/admin/metrics.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
+import { heapLimitBytes } from "../heap-limit.ts";
 import { countInProc, residentBytes } from "../process-figures.ts";
 import type { HttpRoute } from "./http-service.ts";
 
@@ -76,7 +77,7 @@ export function startProcessMetrics(): () => Metric[] {
     const metrics: Metric[] = [
       gauge("jvm_memory_bytes_used", heap.used_heap_size, { area: "heap" }),
       gauge("jvm_memory_bytes_used", heap.external_memory, { area: "nonheap" }),
-      gauge("jvm_memory_bytes_max", heap.heap_size_limit, { area: "heap" }),
+      gauge("jvm_memory_bytes_max", heapLimitBytes(), { area: "heap" }),
       ...getHeapSpaceStatistics().map((space) =>
         gauge("jvm_memory_pool_bytes_used", space.space_used_size, { pool: space.space_name }),
       ),
