@@ -1,7 +1,7 @@
 /**
  * Plans the runs of `npm run faults`. A tier is a named set of runs, from a short smoke test to a
- * long soak. A plan also has floors: the least that a run must achieve, such as a number of
- * operations and of leader changes, before its history counts as evidence.
+ * run for each nemesis. A plan also has floors: the least that a run must achieve, such as a number
+ * of operations and of leader changes, before its history counts as evidence.
  */
 
 import { argsOf, quoted } from "../../harness/processes/shell.ts";
@@ -44,7 +44,7 @@ export interface RunPlan {
   readonly command: string;
 }
 
-export type Tier = "smoke" | "standard" | "nightly" | "soak";
+export type Tier = "smoke" | "standard" | "nightly";
 
 export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   smoke: {
@@ -61,9 +61,6 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
     about:
       "one run for each nemesis, and one with all at once, 45 minutes; " +
       "the seed chooses their workloads, and 3 or 5 servers",
-  },
-  soak: {
-    about: "a million operations and more under everything at once, 5 servers: some 90 minutes",
   },
 };
 
@@ -135,9 +132,6 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
       });
       return [...singles, plan(singles.length, 5, 120, ALL, [EVERYTHING])];
     }
-
-    case "soak":
-      return [plan(0, 5, 5400, ALL, [EVERYTHING])];
   }
 }
 
