@@ -12,7 +12,7 @@ import {
 } from "../src/cli/command-line.ts";
 import { MINUTES } from "./comparison/compare.ts";
 import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "./comparison/loads.ts";
-import { SETS, type SetName } from "./scenarios.ts";
+import { LATENCY_LOAD, RUN_SECONDS, SETS, type SetName } from "./scenarios.ts";
 import { SLOWDOWN_NAMES, type SlowdownName } from "./slowdowns/catalogue.ts";
 
 /** Compares two revisions. */
@@ -54,7 +54,9 @@ export interface MeasureOptions {
   readonly peer: string | undefined;
 
   readonly rounds: number;
-  readonly seconds: number;
+
+  /** The length of a run; undefined for that of each scenario. */
+  readonly seconds: number | undefined;
 
   /** The file for the results; null for a new one in runs/bench. */
   readonly out: string | null;
@@ -98,7 +100,6 @@ const OWN_SERVERS = ["set", "peer", "profile", "tls", "generatorCheck"];
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 
 const ROUNDS = 5;
-const SECONDS = 2;
 
 export const command = commandLine(
   "npm run bench --",
@@ -148,7 +149,7 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--set <name>",
-      "the set of scenarios. standard (the default): the published table, 10 minutes for " +
+      "the set of scenarios. standard (the default): the published table, 13 minutes for " +
         "each system. read-heavy: only its curves of throughput and latency. large: the " +
         "figures of the sizing guide, with millions of znodes and watches",
     ).choices(SETS),
@@ -173,7 +174,12 @@ export const command = commandLine(
     `runs of each load, of which the median is shown; default: ${ROUNDS}`,
     integer(1),
   )
-  .option("--seconds <s>", `length of a run; default: ${SECONDS}`, positive)
+  .option(
+    "--seconds <s>",
+    `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at ` +
+      `${LATENCY_LOAD.ratePerSecond} requests a second`,
+    positive,
+  )
   .option("--tls", "connect over TLS, without client certificates")
   .option(
     "--profile",
@@ -215,7 +221,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
 
   const { peer, profile = false, tls = false, generatorCheck = false } = given;
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
-  const { set = "standard", rounds = ROUNDS, seconds = SECONDS } = given;
+  const { set = "standard", rounds = ROUNDS, seconds } = given;
 
   if (given.connect !== undefined) {
     return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };

@@ -22,9 +22,11 @@ const AROUND_SECONDS = 0.6;
 const USUAL_WARM_UP_RUNS = 12;
 
 export interface RunOptions {
-  /** The number of runs of each load on each system, and the length of a run. */
+  /** The number of runs of each load on each system. */
   readonly rounds: number;
-  readonly seconds: number;
+
+  /** The length of a run; undefined for that of each scenario. */
+  readonly seconds: number | undefined;
 
   readonly dataDir: string | null;
   readonly tls: boolean;
@@ -42,7 +44,7 @@ export function estimateSeconds(
     }
 
     const runs = rounds + (scenario.ratePerSecond === null ? USUAL_WARM_UP_RUNS : 0);
-    return systems * runs * (seconds + AROUND_SECONDS);
+    return systems * runs * ((seconds ?? scenario.seconds) + AROUND_SECONDS);
   });
 }
 
@@ -113,11 +115,11 @@ class LoadGroup {
   }
 
   async #runScenario(running: readonly Running[], scenario: LoadScenario): Promise<void> {
-    const { rounds } = this.#options;
+    const { rounds, seconds = scenario.seconds, tls } = this.#options;
     const loads: SteadyLoad[] = [];
 
     try {
-      for (const one of running) loads.push(await SteadyLoad.open(one, scenario, this.#options));
+      for (const one of running) loads.push(await SteadyLoad.open(one, scenario, { seconds, tls }));
       if (scenario.ratePerSecond === null) await this.#warmUp(loads, scenario);
 
       for (let round = 1; round <= rounds; round++) {

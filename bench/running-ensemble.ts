@@ -3,6 +3,7 @@
  * requests stay below one new znode, which is removed afterwards.
  */
 import { randomUUID } from "node:crypto";
+import { sum } from "d3-array";
 import { UsageError } from "../src/cli/command-line.ts";
 import { parseConnectString } from "../src/client/connection/connect-string.ts";
 import { connect, NoNode } from "../src/client/index.ts";
@@ -42,7 +43,8 @@ export async function measureRunning(
 
   const { scenarios } = tree;
   const runs = scenarios.flatMap((scenario) => Array.from({ length: rounds }, () => scenario));
-  const progress = new Progress(runs.length);
+  const secondsOf = (scenario: LoadScenario) => options.seconds ?? scenario.seconds;
+  const progress = new Progress(sum(runs, secondsOf));
   const extent = only.length === 0 ? ", up to the servers' limit" : "";
   progress.say(`Running the load against ${connectString}, below the znode ${root}${extent}.`);
 
@@ -57,7 +59,7 @@ export async function measureRunning(
       if (!interrupted.aborted) progress.printFailure(scenario.title, error as Error);
       break;
     }
-    progress.advance(1);
+    progress.advance(secondsOf(scenario));
     progress.printLoad(scenario.title, measurements.at(-1)!);
   }
 
@@ -121,7 +123,7 @@ async function createTree({ connectString, only }: ConnectOptions, root: string)
 async function measureOnce(
   scenario: LoadScenario,
   root: string,
-  { connectString, seconds }: ConnectOptions,
+  { connectString, seconds = scenario.seconds }: ConnectOptions,
 ) {
   const { servers, chroot } = parseConnectString(connectString);
   const { name, work, sessions, outstanding, ratePerSecond } = scenario;

@@ -34,6 +34,9 @@ export interface LoadScenario extends Common {
 
   /** Fixed rate in requests per second; null: the next request is sent when one is answered. */
   readonly ratePerSecond: number | null;
+
+  /** The length of a run, unless `--seconds` is given. */
+  readonly seconds: number;
 }
 
 export type EventName =
@@ -77,6 +80,14 @@ function readsText(readPercent: number): string {
   return `${readPercent}% reads`;
 }
 
+export const RUN_SECONDS = 2;
+
+/**
+ * The load whose latency is published has longer runs. In a run of 2 s, a single pause of 20 ms
+ * delays one request in a hundred, and so decides the p99.
+ */
+export const LATENCY_LOAD = { ratePerSecond: 5000, seconds: 30 };
+
 type Clients = Pick<LoadScenario, "sessions" | "outstanding">;
 
 const PIPELINED: Clients = { sessions: 60, outstanding: 50 };
@@ -95,6 +106,7 @@ export function mixed(servers: number, clients: Clients, readPercent: number): L
     outstanding,
     work: { kind: "mix", readPercent, valueBytes: 1024, nodes: 1000 },
     ratePerSecond: null,
+    seconds: RUN_SECONDS,
   };
 }
 
@@ -119,6 +131,7 @@ function byOfferedLoad(servers: number, sessions: number): LoadScenario[] {
     name: `${servers}-at${ratePerSecond}-r90`,
     title: `${serversText(servers)}, ${ratePerSecond.toLocaleString("en")} requests/s, 90% reads`,
     ratePerSecond,
+    seconds: ratePerSecond === LATENCY_LOAD.ratePerSecond ? LATENCY_LOAD.seconds : RUN_SECONDS,
   }));
 }
 

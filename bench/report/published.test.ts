@@ -68,6 +68,10 @@ test("no lead is claimed if Apache has won a round", () => {
   expect(rowOfReadme(result, "reads, pipelined")).toContain("about equal");
 });
 
+test.for(["p50", "p99"])("the README has the %s of the latency", (percentile) => {
+  expect(rowOfReadme(published, `${percentile} latency`)).toContain("about equal");
+});
+
 test("the README gets the worst row, even if that is no headline", () => {
   const result = withCosts("3-at1000-r90", [40, 1, 2]);
   expect(rowOfReadme(result, "CPU time of a request")).toContain("40.0 × worse");

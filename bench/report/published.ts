@@ -57,6 +57,8 @@ const HEADLINES: readonly Row[] = [
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
   underLoad("writes of a single session, one at a time", "3-1x1-r0"),
   underLoad("60 clients: connect, create 100 B, close", "3-churn"),
+  underLoad("p50 latency, 90 % reads at 5,000/s", "3-at5000-r90", "µs", (run) => run.latency.p50),
+  underLoad("p99 latency, 90 % reads at 5,000/s", "3-at5000-r90", "µs", (run) => run.latency.p99),
   ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
   ofEvent("memory, 1,000 znodes of 100 B", "memory", "bytes", "1,000 znodes, in use"),
 ];
@@ -64,8 +66,6 @@ const HEADLINES: readonly Row[] = [
 const OTHERS: readonly Row[] = [
   ofEvent("memory, 1,000 znodes, just started", "memory", "bytes", "1,000 znodes, just started"),
   underLoad("50 % reads, pipelined", "3-60x50-r50"),
-  underLoad("p50 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p50),
-  underLoad("p99 at 5,000 requests/s", "3-at5000-r90", "µs", (run) => run.latency.p99),
   underLoad(
     "CPU time of a request, at 1,000 requests/s",
     "3-at1000-r90",
