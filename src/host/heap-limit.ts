@@ -1,25 +1,39 @@
 /** How much the JavaScript heap can hold before V8 ends the process. */
 import { getHeapStatistics } from "node:v8";
+import { memoryLimitBytes } from "./host-facts.ts";
 
-/** V8 accepts hyphens and underscores in the names of its options. */
-const OLD_SPACE_OPTION = /--max[-_]old[-_]space[-_]size="?(\d+)/g;
+const MIB = 2 ** 20;
+
+/** V8's young generation has two semi-spaces, and a space of the same size for large objects. */
+const SEMI_SPACES = 3;
 
 /**
- * The limit of the heap in bytes.
+ * The room for long-lived objects, such as watches and ACLs, in bytes.
  *
- * The limit that V8 reports includes the young generation, where no object can stay. That is a
- * small part of a heap which Node.js has sized itself. But `--max-old-space-size` does not shrink
- * the young generation: with 64 MiB, Node 24 reports 256 MiB. V8 has no call that returns the limit
- * of the old generation, so we read the option.
+ * The limit that V8 reports includes the young generation, which has only new objects. If Node.js
+ * sizes the heap, that part is small. But an option can make it most of the heap: with
+ * `--max-old-space-size=64`, Node 24 reports 256 MiB. V8 has no call that returns the limit of the
+ * old generation alone, so we read the three options that size a single generation.
  *
- * @param options Node's options, of which the last one wins
+ * @param options Node's options from the environment, followed by those of the command line
  */
 export function heapLimitBytes(
-  options = [process.env["NODE_OPTIONS"] ?? "", ...process.execArgv],
+  options = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" "),
 ): number {
-  const lastOption = [...options.join(" ").matchAll(OLD_SPACE_OPTION)].at(-1);
-  const oldSpaceMib = Number(lastOption?.[1] ?? 0);
+  // Node prefers the percentage to the size, in whichever order they are given.
+  const percentage = optionValue(options, "max-old-space-size-percentage");
+  if (percentage > 0) return Math.floor((memoryLimitBytes() * percentage) / 100);
 
-  // To V8, a size of 0 means the default.
-  return oldSpaceMib > 0 ? oldSpaceMib * 2 ** 20 : getHeapStatistics().heap_size_limit;
+  const oldSpaceMib = optionValue(options, "max-old-space-size");
+  if (oldSpaceMib > 0) return oldSpaceMib * MIB;
+
+  const youngBytes = SEMI_SPACES * optionValue(options, "max-semi-space-size") * MIB;
+  return getHeapStatistics().heap_size_limit - youngBytes;
+}
+
+/** The last value of a numeric option. Without one it is 0, which to V8 means the default too. */
+function optionValue(options: string, name: string): number {
+  const pattern = new RegExp(`-${name}[= "+]+([\\d.]+)`, "g");
+  const matches = [...options.replaceAll("_", "-").matchAll(pattern)];
+  return Number(matches.at(-1)?.[1] ?? 0);
 }

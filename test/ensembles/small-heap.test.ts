@@ -14,7 +14,7 @@ const WATCHES = {
     op.addWatch(`/${n.toString(2).padStart(24, "0")}`, AddWatchMode.persistentRecursive),
 };
 
-/** On every version of Node, the young generation is as large as Node 24 makes it: 192 MiB. */
+/** The second option gives every version of Node the large young generation of Node 24. */
 const HEAP = ["--max-old-space-size=64", "--max-semi-space-size=64"];
 
 test.for(Object.entries(WATCHES))(
