@@ -55,7 +55,7 @@ export interface MeasureOptions {
 
   readonly rounds: number;
 
-  /** The length of a run; undefined for that of each scenario. */
+  /** If given, it replaces each scenario's own length of a run. */
   readonly seconds: number | undefined;
 
   /** The file for the results; null for a new one in runs/bench. */

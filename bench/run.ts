@@ -25,7 +25,7 @@ export interface RunOptions {
   /** The number of runs of each load on each system. */
   readonly rounds: number;
 
-  /** The length of a run; undefined for that of each scenario. */
+  /** If given, it replaces each scenario's own length of a run. */
   readonly seconds: number | undefined;
 
   readonly dataDir: string | null;

@@ -188,7 +188,8 @@ export const MEANINGS: Meanings = {
     max_file_descriptor_count: "The limit on open files and sockets; -1 if it is unknown.",
     jvm_memory_bytes_used:
       "The memory in V8's heap, and in buffers (`nonheap`). The tree is in buffers.",
-    jvm_memory_bytes_max: "The limit of V8's heap, or of its old generation if an option sets that.",
+    jvm_memory_bytes_max:
+      "The limit of V8's heap, or of its old generation if an option sets that.",
     jvm_memory_pool_bytes_used: "The memory in each space of V8's heap.",
     jvm_gc_collection_seconds:
       "The time of garbage collections since the first scrape. It has no quantiles.",

@@ -122,8 +122,8 @@ for (const { name, classPath } of SERVERS) {
       await using zk = connect(proxy.address, { sessionTimeoutMs: 6000 });
       const lease = await acquireLock(zk, "/filling");
 
-      // The answers take 5 s, and a lease lasts 3.6 s. All reads are asked for at once: between
-      // smaller batches, a renewal would get through without overtaking anything.
+      // The answers take 5 s, and a lease lasts 3.6 s, so a renewal has to overtake the reads.
+      // They are all made at once, because it would get through between two batches anyway.
       proxy.link.back.disturb({ bytesPerSecond: 2e6 });
       await Promise.all(paths.map((path) => zk.getData(path)));
       expect(lease.state).toBe("holding");
