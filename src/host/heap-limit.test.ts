@@ -24,8 +24,8 @@ test.for([
   expect(heapLimitBytes(options)).toBe(memoryLimitBytes() / 8);
 });
 
-test("an enlarged young generation does not count", () => {
-  expect(heapLimitBytes("--max-semi-space-size=64")).toBe(reportedBytes - 192 * MIB);
+test.for([40, 64])("with semi-spaces of %i MiB, the young generation does not count", (mib) => {
+  expect(heapLimitBytes(`--max-semi-space-size=${mib}`)).toBe(reportedBytes - 192 * MIB);
 });
 
 test.for(["", "--max-old-space-size=0"])("with %j, the limit is what V8 reports", (options) => {

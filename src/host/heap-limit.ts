@@ -27,8 +27,9 @@ export function heapLimitBytes(
   const oldSpaceMib = optionValue(options, "max-old-space-size");
   if (oldSpaceMib > 0) return oldSpaceMib * MIB;
 
-  const youngBytes = SEMI_SPACES * optionValue(options, "max-semi-space-size") * MIB;
-  return getHeapStatistics().heap_size_limit - youngBytes;
+  // V8 rounds a semi-space up to a power of two.
+  const semiSpaceMib = 2 ** Math.ceil(Math.log2(optionValue(options, "max-semi-space-size")));
+  return getHeapStatistics().heap_size_limit - SEMI_SPACES * semiSpaceMib * MIB;
 }
 
 /** The last value of a numeric option. Without one it is 0, which to V8 means the default too. */
