@@ -136,9 +136,10 @@ describe("a link", () => {
     await eventually(() => errors.includes("ECONNRESET"));
     heal();
 
+    // Wait for the echo: if Node 20 finds bytes and a reset at once, it reports an orderly end.
     const socket = client();
     socket.write("a");
-    await eventually(() => text() === "a");
+    await once(socket, "data");
 
     errors = [];
     link.reset();
@@ -147,6 +148,7 @@ describe("a link", () => {
     const serve = link.forth.disturb({ halfOpen: true });
     const silent = client();
     silent.write("b");
+    await eventually(() => link.connections === 1);
     await sleep(50);
     expect(text()).toBe("a");
 
@@ -180,7 +182,7 @@ describe("a link", () => {
     link.forth.disturb({ cutAfterBytes: () => 7 });
     const socket = client();
     socket.write("0123456789");
-    await eventually(() => errors.length > 0);
+    await eventually(() => errors.length > 0 && taken[0]?.closed === true);
     expect(text()).toBe("0123456");
   });
 
