@@ -68,6 +68,7 @@ export function startProcessMetrics(): () => Metric[] {
 
   let lastUtilization = performance.eventLoopUtilization();
   const startedAtSeconds = performance.timeOrigin / 1000;
+  const maxHeapBytes = heapLimitBytes();
 
   return () => {
     const heap = getHeapStatistics();
@@ -77,7 +78,7 @@ export function startProcessMetrics(): () => Metric[] {
     const metrics: Metric[] = [
       gauge("jvm_memory_bytes_used", heap.used_heap_size, { area: "heap" }),
       gauge("jvm_memory_bytes_used", heap.external_memory, { area: "nonheap" }),
-      gauge("jvm_memory_bytes_max", heapLimitBytes(), { area: "heap" }),
+      gauge("jvm_memory_bytes_max", maxHeapBytes, { area: "heap" }),
       ...getHeapSpaceStatistics().map((space) =>
         gauge("jvm_memory_pool_bytes_used", space.space_used_size, { pool: space.space_name }),
       ),
