@@ -40,6 +40,9 @@ export const UNREADABLE = anyone(Perms.ADMIN);
 /** The reason with which the stage aborts calls and loops. */
 const ABORTED = new Error("The model has aborted the call.");
 
+/** Deadlines in the same millisecond share a timer, so a call can end this much early or late. */
+const TIMER_PRECISION_MS = 1;
+
 /** An application with its client, and with links of its own that can be cut. */
 export interface Actor {
   zk: ZooKeeper;
@@ -195,7 +198,7 @@ export class Stage {
     let isSettled = false;
 
     const demandEnd = (): void => {
-      void this.sleep(untilMs - this.nowMs + 1).then(() => {
+      void this.sleep(untilMs - this.nowMs + TIMER_PRECISION_MS).then(() => {
         if (!isSettled) this.fail("NoWaitPastDeadline", `A call goes on after ${untilMs} ms.`);
       });
     };
@@ -223,7 +226,7 @@ export class Stage {
       .finally(settled)
       .then(done, (error: ZooKeeperError) => {
         const isLimit =
-          this.nowMs >= untilMs - 1e-6 &&
+          this.nowMs > untilMs - TIMER_PRECISION_MS &&
           (error instanceof OperationTimeout || controller.signal.aborted);
         if (isLimit) this.count("a call has given up");
         if (!isLimit && !zk.ended.aborted && !isTolerated?.(error)) throw error;
