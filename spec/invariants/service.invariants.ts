@@ -31,6 +31,11 @@ export interface Answer {
   readonly wrote: boolean;
 }
 
+/** A request whose connection ended before its answer. */
+export interface LostRequest extends Pick<Answer, "xid" | "connection"> {
+  readonly isWrite: boolean;
+}
+
 /** The committed history, and what each client and server has experienced. */
 export interface ServiceView {
   /** Every txn that an established leader has applied, in zxid order. */
@@ -48,8 +53,7 @@ export interface ServiceView {
     /** Such as "connected" or "expired", as the client sees it. */
     readonly phase: string;
     readonly answers: readonly Answer[];
-    /** Requests whose connection ended before their answer, and the number of that connection. */
-    readonly unanswered: readonly { readonly xid: number; readonly connection: number }[];
+    readonly unanswered: readonly LostRequest[];
   }[];
 
   /** The sessions that have got an answer from a tree in which they own an ephemeral node. */
@@ -195,6 +199,27 @@ export const SERVICE_INVARIANTS = [
       epochs.every(({ epoch, leader }) =>
         log.every(({ zxid, voters }) => epochOf(zxid as Zxid) !== epoch || voters.includes(leader)),
       ),
+  },
+  {
+    id: "P12",
+    name: "NoWriteIsSkipped",
+    sentence: "If a write is lost on its way, no later write of its connection takes effect.",
+    holds: ({ log, clients }: Pick<ServiceView, "log" | "clients">) =>
+      clients.every(({ session, answers, unanswered }) => {
+        const writes = writesOf(log, session);
+        const madeWrites = [...answers, ...unanswered].filter(({ xid }) => writes.has(xid));
+
+        // A write that has failed has a txn too, which records its error.
+        const hasTxn = (xid: number) =>
+          log.some((txn) => txn.session === session && txn.cxid === xid);
+        const lostWrites = unanswered.filter(({ xid, isWrite }) => isWrite && !hasTxn(xid));
+
+        return lostWrites.every((lost) =>
+          madeWrites.every(
+            ({ xid, connection }) => connection !== lost.connection || xid < lost.xid,
+          ),
+        );
+      }),
   },
 ] as const;
 

@@ -215,7 +215,7 @@ class SessionViews {
         })),
       unanswered: ops
         .filter((i) => outcome[i] === Outcome.info && conn[i]! > 0)
-        .map((i) => ({ xid: cxidOf(i), connection: conn[i]! })),
+        .map((i) => ({ xid: cxidOf(i), connection: conn[i]!, isWrite: isWrite(op[i]!) })),
     };
 
     return {

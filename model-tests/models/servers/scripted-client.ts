@@ -14,7 +14,7 @@ import {
   setData,
   sync,
 } from "../../../harness/wire/raw-requests.ts";
-import type { Answer } from "../../../spec/invariants/service.invariants.ts";
+import type { Answer, LostRequest } from "../../../spec/invariants/service.invariants.ts";
 import {
   formatSessionId,
   formatZxid,
@@ -101,7 +101,7 @@ export interface ScriptedClientOptions {
 export class ScriptedClient {
   readonly name: string;
   readonly answers: Answer[] = [];
-  readonly unanswered: { readonly xid: number; readonly connection: number }[] = [];
+  readonly unanswered: LostRequest[] = [];
   readonly syncs: { readonly acknowledgedBefore: number; readonly known: number }[] = [];
   watches: { readonly path: string; readonly since: number }[] = [];
 
@@ -274,8 +274,9 @@ export class ScriptedClient {
     );
 
     // Without a zxid, the reply is the client's own: no server has answered.
+    const isWrite = kindOf(op) === RequestKind.write;
     if (zxid < 0) {
-      this.unanswered.push({ xid, connection });
+      this.unanswered.push({ xid, connection, isWrite });
       return;
     }
 
@@ -287,7 +288,7 @@ export class ScriptedClient {
       xid,
       connection,
       zxid,
-      wrote: succeeded && kindOf(op) === RequestKind.write,
+      wrote: succeeded && isWrite,
     });
     this.late ||= this.watches.some(({ path, since }) =>
       ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),

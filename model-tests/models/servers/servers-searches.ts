@@ -487,6 +487,24 @@ const LOCAL_AT_OBSERVER: ServersBounds = {
   goals: ["a local session is resumed", "the observer changes its master"],
 };
 
+/**
+ * B leaves the master s1 for its observer, which does not know B's session. B's writes reach s1
+ * while the observer waits for the leader's refusal. The sync holds the second write back until
+ * that has arrived.
+ */
+const LOCAL_AT_MASTER: ServersBounds = {
+  name: "local session at a master",
+  config: LOCAL_SESSIONS,
+  observer: "at s1",
+  A: IDLE,
+  B: { at: 1, next: [4, 1], calls: [["get /a"], ["set /a", "sync", "set /a"]] },
+  stages: [
+    { withinMs: 1, faults: [lateConnection("B", "current", 2200)] },
+    { fromMs: 1950, withinMs: 2050, faults: [stallLink("s1", "s3", SHORT_MS)] },
+  ],
+  goals: ["the observer learns from a follower"],
+};
+
 /** Two connections of B's session reach s1 in the wrong order. */
 const LATE_LOCAL: ServersBounds = {
   name: "late local connection",
@@ -666,6 +684,7 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   NEW_MASTER,
   LOCAL,
   LOCAL_AT_OBSERVER,
+  LOCAL_AT_MASTER,
   LATE_LOCAL,
   UPGRADE,
   READ_ONLY,

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { stubPeerChart, TestRoleServices } from "../../../../harness/in-memory/role-services.ts";
-import { makeZxid, type ServerId } from "../../../../spec/vocabulary.ts";
+import { makeZxid, type ServerId, type SessionId } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import {
@@ -12,7 +12,7 @@ import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { LearnerRole } from "../learner/learner-role.ts";
 import { ObserverMaster } from "./observer-master.ts";
 
-const SESSION = 7n;
+const SESSION = 7n as SessionId;
 
 function packet(type: number, zxid: number, write: (writer: JuteWriter) => void): Buffer {
   const data = new JuteWriter();
@@ -25,8 +25,10 @@ function packet(type: number, zxid: number, write: (writer: JuteWriter) => void)
 /**
  * A follower with the observers 4 and 5. `toLeader`: names of the packets that it has passed on.
  */
-function master() {
+function master({ hasSession = true } = {}) {
   const roles = new TestRoleServices();
+  if (hasSession) roles.database.sessions.set(SESSION, 4000);
+
   const toLeader: string[] = [];
   const link = { send: (type: number) => void toLeader.push(packetName(type)) };
   const follower = { connection: { link }, leadersConfigText: "" } as unknown as LearnerRole;
@@ -66,7 +68,11 @@ function master() {
       w.int64(SESSION);
       w.int(4000);
     });
-  return { observers, toLeader, hear, introduce, request, resume, closed: roles.closed };
+  const answer = ({ isValid }: { isValid: boolean }): void => {
+    const reply = { type: PacketType.REVALIDATE, zxid: makeZxid(1, 0), data: null, authinfo: null };
+    observers.revalidated(reply, SESSION, isValid);
+  };
+  return { observers, toLeader, hear, introduce, request, resume, answer, closed: roles.closed };
 }
 
 test("what a client wrote through an observer that it has left does not reach the leader; syncs do", () => {
@@ -78,7 +84,49 @@ test("what a client wrote through an observer that it has left does not reach th
   request(4, OpCode.sync);
   request(5, OpCode.setData);
   expect(toLeader).toEqual(["REQUEST", "REVALIDATE", "REQUEST", "REQUEST"]);
-  expect(observers.hasMoved(SESSION as never)).toBe(true);
+  expect(observers.hasMoved(SESSION)).toBe(true);
+});
+
+test("a local session loses no write while its client tries another server", () => {
+  const { observers, toLeader, request, resume, answer } = master({ hasSession: false });
+
+  resume(5);
+  request(4, OpCode.setData);
+  expect(observers.hasMoved(SESSION)).toBe(false);
+
+  answer({ isValid: false });
+  request(4, OpCode.setData);
+  expect(observers.hasMoved(SESSION)).toBe(false);
+  expect(toLeader).toEqual(["REVALIDATE", "REQUEST", "REQUEST"]);
+});
+
+test("after a dropped write, later ones are dropped too, even if the leader refuses the move", () => {
+  const { toLeader, request, resume, answer } = master();
+
+  resume(5);
+  request(4, OpCode.setData);
+  answer({ isValid: false });
+  request(4, OpCode.setData);
+  expect(toLeader).toEqual(["REVALIDATE"]);
+});
+
+test("a session that is being upgraded has moved once the leader says so", () => {
+  const { toLeader, request, resume, answer } = master({ hasSession: false });
+
+  resume(5);
+  answer({ isValid: true });
+  request(4, OpCode.setData);
+  expect(toLeader).toEqual(["REVALIDATE"]);
+});
+
+test("the answer to an earlier move does not undo a later one", () => {
+  const { toLeader, request, resume, answer } = master();
+
+  resume(4);
+  resume(5);
+  answer({ isValid: true });
+  request(4, OpCode.setData);
+  expect(toLeader).toEqual(["REVALIDATE", "REVALIDATE"]);
 });
 
 test("only observers are served", () => {

@@ -60,6 +60,9 @@ export class ObserverMaster extends LearnerMaster {
    * The observer at which each client has last resumed its session; null: at this server. To the
    * leader they are all this server. So it cannot refuse a late request from a connection that the
    * client has left, unless the request names a zxid. Such requests are dropped here.
+   *
+   * Once a write of a connection is dropped, all its later ones must be, or they would take effect
+   * without it. So an entry is made only for a move that cannot be taken back.
    */
   readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
 
@@ -176,11 +179,12 @@ export class ObserverMaster extends LearnerMaster {
    * @returns whether an observer had asked; if not, the answer is for this server's own client
    */
   revalidated({ zxid, data }: QuorumPacket, sessionId: SessionId, valid: boolean): boolean {
-    if (!valid) this.#resumedAt.delete(sessionId);
-
     const askers = this.#revalidating.get(sessionId) ?? [];
     const handler = askers.shift() ?? null;
     if (askers.length === 0) this.#revalidating.delete(sessionId);
+
+    // A session that was being upgraded was not in the tree yet when its client moved.
+    if (valid && askers.length === 0) this.#resumedAt.set(sessionId, handler);
 
     if (handler !== null && !handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, data);
     return handler !== null;
@@ -195,7 +199,9 @@ export class ObserverMaster extends LearnerMaster {
 
   /** A client resumes its session at an observer, or at this server. */
   sessionResumed(sessionId: SessionId, at: LearnerHandler | null = null): void {
-    this.#resumedAt.set(sessionId, at);
+    // A session of the ensemble either moves or has ended. But a local session is in no tree. The
+    // leader refuses it, and it goes on at its own server.
+    if (this.services.state.hasSession(sessionId)) this.#resumedAt.set(sessionId, at);
 
     const askers = this.#revalidating.get(sessionId);
     if (askers === undefined) {
