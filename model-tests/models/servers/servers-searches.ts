@@ -488,9 +488,9 @@ const LOCAL_AT_OBSERVER: ServersBounds = {
 };
 
 /**
- * B leaves the master s1 for its observer, which does not know B's session. B's writes reach s1
- * while the observer waits for the leader's refusal. The sync holds the second write back until
- * that has arrived.
+ * B gives up its connection to the master s1, and asks the observer for its local session. The
+ * leader refuses that. Two writes of the old connection reach s1 late. The first is passed on
+ * before the refusal has come back, and the second after it, because it waits for a sync.
  */
 const LOCAL_AT_MASTER: ServersBounds = {
   name: "local session at a master",
@@ -598,6 +598,12 @@ const APACHE_LOCAL: ServersBounds = {
   stages: [...NO_COMMITS, { withinMs: 6, faults: [reset("B", "s1"), giveUp("B")] }],
 };
 
+const APACHE_LOCAL_AT_MASTER: ServersBounds = {
+  ...LOCAL_AT_MASTER,
+  name: "Apache, local session at a master",
+  apacheEpoch: 1,
+};
+
 /** A leaves the frozen s1, and cannot reach the next leader before s1 does. */
 const AFTER_APACHE: ServersBounds = {
   name: "Apache, next epoch",
@@ -692,6 +698,7 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   SAME_XID,
   APACHE_MOVE,
   APACHE_LOCAL,
+  APACHE_LOCAL_AT_MASTER,
   AFTER_APACHE,
   MISSED_EPOCH,
   APACHES_OBSERVER,

@@ -36,9 +36,6 @@ export class ModelState implements RoleState {
   /** The search delays commits by delaying their packets. */
   readonly hasTime = (): boolean => true;
 
-  /** The txns of the search create no sessions. */
-  readonly hasSession = (): boolean => false;
-
   /** Called for each txn after it was applied. */
   applied: (txn: Txn) => void = () => {};
 

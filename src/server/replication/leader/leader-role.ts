@@ -393,7 +393,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
 
     // A Zoetrope learner names the last txn that it has applied. That shows whether the session has
     // moved to another connection since the request was sent.
-    if (packet.zxid > 0) {
+    if (packet.zxid >= 0) {
       primary.submitAt(request, packet.zxid);
     } else {
       primary.submit(request);

@@ -253,13 +253,10 @@ export class LearnerRole implements Upstream {
 
   /** Forwards a write. Its txn comes back like any other, and answers the client. */
   submit(request: WriteRequest): void {
-    // The client has moved on to one of this server's observers. To the leader, that observer is
-    // this server, so it would accept the write from the old connection.
-    if (this.observers?.hasMoved(request.sessionId) === true) return;
-
     // With the last applied txn, the leader can refuse the write if its session has moved since.
     const { connection } = this;
     const applied = connection.recordsMoves ? this.#services.state.lastProcessed : -1;
+    if (this.observers?.dropsWrite(request.sessionId, null, applied) === true) return;
 
     // Only createSession has no identities, because the client has not authenticated yet.
     const authInfo = request.op === OpCode.createSession ? null : request.authInfo;

@@ -25,10 +25,8 @@ function packet(type: number, zxid: number, write: (writer: JuteWriter) => void)
 /**
  * A follower with the observers 4 and 5. `toLeader`: names of the packets that it has passed on.
  */
-function master({ hasSession = true } = {}) {
+function master() {
   const roles = new TestRoleServices();
-  if (hasSession) roles.database.sessions.set(SESSION, 4000);
-
   const toLeader: string[] = [];
   const link = { send: (type: number) => void toLeader.push(packetName(type)) };
   const follower = { connection: { link }, leadersConfigText: "" } as unknown as LearnerRole;
@@ -57,8 +55,8 @@ function master({ hasSession = true } = {}) {
     hear(id, PacketType.ACK, makeZxid(1, 0), () => {});
   }
 
-  const request = (id: number, op: number): void =>
-    hear(id, PacketType.REQUEST, -1, (w) => {
+  const request = (id: number, op: number, applied = -1): void =>
+    hear(id, PacketType.REQUEST, applied, (w) => {
       w.int64(SESSION);
       w.int(1);
       w.int(op);
@@ -68,11 +66,11 @@ function master({ hasSession = true } = {}) {
       w.int64(SESSION);
       w.int(4000);
     });
-  const answer = ({ isValid }: { isValid: boolean }): void => {
+  const refuse = (): void => {
     const reply = { type: PacketType.REVALIDATE, zxid: makeZxid(1, 0), data: null, authinfo: null };
-    observers.revalidated(reply, SESSION, isValid);
+    observers.revalidated(reply, SESSION, false);
   };
-  return { observers, toLeader, hear, introduce, request, resume, answer, closed: roles.closed };
+  return { observers, toLeader, hear, introduce, request, resume, refuse, closed: roles.closed };
 }
 
 test("what a client wrote through an observer that it has left does not reach the leader; syncs do", () => {
@@ -84,49 +82,49 @@ test("what a client wrote through an observer that it has left does not reach th
   request(4, OpCode.sync);
   request(5, OpCode.setData);
   expect(toLeader).toEqual(["REQUEST", "REVALIDATE", "REQUEST", "REQUEST"]);
-  expect(observers.hasMoved(SESSION)).toBe(true);
+  expect(observers.dropsWrite(SESSION, null, -1)).toBe(true);
 });
 
-test("a local session loses no write while its client tries another server", () => {
-  const { observers, toLeader, request, resume, answer } = master({ hasSession: false });
+test.for([0, makeZxid(1, 5)])("a write that names the zxid %i is left to the leader", (applied) => {
+  const { observers, toLeader, request, resume } = master();
+
+  resume(5);
+  request(4, OpCode.setData, applied);
+  expect(toLeader).toEqual(["REVALIDATE", "REQUEST"]);
+  expect(observers.dropsWrite(SESSION, null, applied)).toBe(false);
+});
+
+test("a local session goes on writing after the leader has refused its move", () => {
+  const { toLeader, request, resume, refuse } = master();
+
+  resume(5);
+  refuse();
+  request(4, OpCode.setData);
+  expect(toLeader).toEqual(["REVALIDATE", "REQUEST"]);
+});
+
+test("after a dropped write, later ones are dropped too, however many moves are refused", () => {
+  const { toLeader, request, resume, refuse } = master();
 
   resume(5);
   request(4, OpCode.setData);
-  expect(observers.hasMoved(SESSION)).toBe(false);
-
-  answer({ isValid: false });
-  request(4, OpCode.setData);
-  expect(observers.hasMoved(SESSION)).toBe(false);
-  expect(toLeader).toEqual(["REVALIDATE", "REQUEST", "REQUEST"]);
-});
-
-test("after a dropped write, later ones are dropped too, even if the leader refuses the move", () => {
-  const { toLeader, request, resume, answer } = master();
-
   resume(5);
-  request(4, OpCode.setData);
-  answer({ isValid: false });
-  request(4, OpCode.setData);
-  expect(toLeader).toEqual(["REVALIDATE"]);
-});
-
-test("a session that is being upgraded has moved once the leader says so", () => {
-  const { toLeader, request, resume, answer } = master({ hasSession: false });
-
-  resume(5);
-  answer({ isValid: true });
-  request(4, OpCode.setData);
-  expect(toLeader).toEqual(["REVALIDATE"]);
-});
-
-test("the answer to an earlier move does not undo a later one", () => {
-  const { toLeader, request, resume, answer } = master();
-
-  resume(4);
-  resume(5);
-  answer({ isValid: true });
+  refuse();
+  refuse();
   request(4, OpCode.setData);
   expect(toLeader).toEqual(["REVALIDATE", "REVALIDATE"]);
+});
+
+test("a local session that has lost a write can write again when it is resumed at its server", () => {
+  const { toLeader, request, resume, refuse } = master();
+
+  resume(5);
+  request(4, OpCode.setData);
+  refuse();
+  resume(4);
+  refuse();
+  request(4, OpCode.setData);
+  expect(toLeader).toEqual(["REVALIDATE", "REVALIDATE", "REQUEST"]);
 });
 
 test("only observers are served", () => {

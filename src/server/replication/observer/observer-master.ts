@@ -33,6 +33,15 @@ interface Follower extends Pick<Upstream, "checkSession"> {
   reportSessions(sessions: Buffer | null): void;
 }
 
+/** Where a client has last asked to resume its session. */
+interface Resumption {
+  /** The observer; null: this server. */
+  readonly at: LearnerHandler | null;
+
+  /** Whether a write of the session has been dropped, because it came from another server. */
+  hasDroppedWrite: boolean;
+}
+
 /** A forwarded request begins with its session id, its request number and its type. */
 const REQUEST_TYPE_OFFSET = 12;
 const REQUEST_HEAD_BYTES = 16;
@@ -57,14 +66,11 @@ export class ObserverMaster extends LearnerMaster {
   readonly #revalidating = new Map<SessionId, (LearnerHandler | null)[]>();
 
   /**
-   * The observer at which each client has last resumed its session; null: at this server. To the
-   * leader they are all this server. So it cannot refuse a late request from a connection that the
-   * client has left, unless the request names a zxid. Such requests are dropped here.
-   *
-   * Once a write of a connection is dropped, all its later ones must be, or they would take effect
-   * without it. So an entry is made only for a move that cannot be taken back.
+   * To the leader, this server and its observers are all this server. So it cannot refuse a late
+   * write from a connection that the client has left, unless the write names a zxid. If the leader
+   * or the observer is Apache's, writes name none, and the late ones are dropped here.
    */
-  readonly #resumedAt = new Map<SessionId, LearnerHandler | null>();
+  readonly #resumptions = new Map<SessionId, Resumption>();
 
   /** The functions for the packets of observers. */
   readonly hot: HotFunctions<PeerFunctions<LearnerHandler>> = {
@@ -145,7 +151,7 @@ export class ObserverMaster extends LearnerMaster {
   /** This server has applied the txn: passes it on to the observers. */
   committed(zxid: Zxid, entry: Buffer): void {
     const type = typeOfEntry(entry);
-    if (type === OpCode.closeSession) this.#resumedAt.delete(sessionOfEntry(entry));
+    if (type === OpCode.closeSession) this.#resumptions.delete(sessionOfEntry(entry));
 
     if (type === OpCode.reconfig) {
       this.#sendReconfig(zxid, entry);
@@ -179,12 +185,14 @@ export class ObserverMaster extends LearnerMaster {
    * @returns whether an observer had asked; if not, the answer is for this server's own client
    */
   revalidated({ zxid, data }: QuorumPacket, sessionId: SessionId, valid: boolean): boolean {
+    // A local session is refused, but goes on at its own server. If one of its writes was dropped
+    // meanwhile, the later ones must be dropped too, or they would take effect without it.
+    const hasDroppedWrite = this.#resumptions.get(sessionId)?.hasDroppedWrite;
+    if (!valid && !hasDroppedWrite) this.#resumptions.delete(sessionId);
+
     const askers = this.#revalidating.get(sessionId) ?? [];
     const handler = askers.shift() ?? null;
     if (askers.length === 0) this.#revalidating.delete(sessionId);
-
-    // A session that was being upgraded was not in the tree yet when its client moved.
-    if (valid && askers.length === 0) this.#resumedAt.set(sessionId, handler);
 
     if (handler !== null && !handler.chart.done) handler.send(PacketType.REVALIDATE, zxid, data);
     return handler !== null;
@@ -199,9 +207,8 @@ export class ObserverMaster extends LearnerMaster {
 
   /** A client resumes its session at an observer, or at this server. */
   sessionResumed(sessionId: SessionId, at: LearnerHandler | null = null): void {
-    // A session of the ensemble either moves or has ended. But a local session is in no tree. The
-    // leader refuses it, and it goes on at its own server.
-    if (this.services.state.hasSession(sessionId)) this.#resumedAt.set(sessionId, at);
+    const hasDroppedWrite = this.#resumptions.get(sessionId)?.hasDroppedWrite ?? false;
+    this.#resumptions.set(sessionId, { at, hasDroppedWrite });
 
     const askers = this.#revalidating.get(sessionId);
     if (askers === undefined) {
@@ -211,9 +218,21 @@ export class ObserverMaster extends LearnerMaster {
     }
   }
 
-  /** Whether the session's client has moved on from this server to an observer. */
-  hasMoved(sessionId: SessionId): boolean {
-    return (this.#resumedAt.get(sessionId) ?? null) !== null;
+  /**
+   * Decides whether a write is dropped instead of being passed to the leader. Nobody waits for the
+   * answer to such a write, because its client has left for another server.
+   * @param from the observer that has sent the write; null for one of this server's own clients
+   * @param applied the zxid that the write names, or -1
+   */
+  dropsWrite(sessionId: SessionId, from: LearnerHandler | null, applied: number): boolean {
+    // From the zxid, the leader sees by itself whether the write is outdated.
+    if (applied >= 0) return false;
+
+    const resumption = this.#resumptions.get(sessionId);
+    if (resumption === undefined || resumption.at === from) return false;
+
+    resumption.hasDroppedWrite = true;
+    return true;
   }
 
   // The leader would disconnect this server for an invalid packet. So each packet of an observer is
@@ -225,14 +244,9 @@ export class ObserverMaster extends LearnerMaster {
       return;
     }
 
-    const resumedAt = this.#resumedAt.get(data.readBigInt64BE() as SessionId);
-    const hasClientLeft = resumedAt !== undefined && resumedAt !== handler;
-
     if (data.readInt32BE(REQUEST_TYPE_OFFSET) === OpCode.sync) {
       this.#syncs.push(handler);
-    } else if (zxid <= 0 && hasClientLeft) {
-      // Without a zxid, the leader could not see that this write is outdated. Nobody waits for its
-      // answer.
+    } else if (this.dropsWrite(data.readBigInt64BE() as SessionId, handler, zxid)) {
       return;
     }
 

@@ -6,7 +6,7 @@
  * An "entry" is a txn in serialized form, as in the log and in a PROPOSAL.
  */
 import type { OwnComparison } from "../../../../spec/suspicion/divergence.ts";
-import { formatZxid, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import { reportProgress } from "../../../common/progress.ts";
@@ -44,9 +44,6 @@ export interface RoleState {
 
   /** Log size in bytes above which a learner gets a snapshot instead of txns from the log. */
   readonly maxLogBytes: number;
-
-  /** Whether the txns up to `lastProcessed` have created this session, and have not closed it. */
-  hasSession(sessionId: SessionId): boolean;
 
   /**
    * Copies an entry that is valid only during the call; the copy is valid until the committed log
@@ -159,10 +156,6 @@ export class Replica implements RoleState {
 
   get maxLogBytes(): number {
     return Math.max(MIN_LOG_BYTES, this.database.approximateDataSize * SNAPSHOT_SIZE_FACTOR);
-  }
-
-  hasSession(sessionId: SessionId): boolean {
-    return this.database.sessions.has(sessionId);
   }
 
   /**
