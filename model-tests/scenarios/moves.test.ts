@@ -276,7 +276,7 @@ test("a client that returns is not answered before a quorum has its move", async
 });
 
 test.for([true, false])(
-  "a write that an observer master has dropped takes no answer from a later one; the leader records moves: %s",
+  "a late write at an observer master takes no answer from a later one; the leader records moves: %s",
   async (recorded) => {
     const ensemble = await startEnsemble(1);
     const observer = ensemble.server(6);
@@ -295,6 +295,7 @@ test.for([true, false])(
         }
       });
       onTestFinished(() => apache.mockRestore());
+      master.server!.member.roles.learner!.connection.recordsMoves = false;
     }
 
     ensemble.leader()!.pause();
