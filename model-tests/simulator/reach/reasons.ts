@@ -101,7 +101,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     "No log vanishes or is damaged while it is sent to a learner.",
   ],
   "src/server/replication/leader/leader-broadcast.ts": [MODELS],
-  "src/server/replication/leader/leader-role.ts": [MODELS, BAD_PEER],
+  "src/server/replication/leader/leader-role.ts": [MODELS, BAD_PEER, APACHE],
   "src/server/replication/leader/learner-handler.ts": [BAD_PEER, APACHE, TIMING],
   "src/server/replication/leader/learner-master.ts": [MEMORY, APACHE, TOOLS, TIMING],
   "src/server/replication/leader/primary.ts": [
