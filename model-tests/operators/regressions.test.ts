@@ -16,6 +16,7 @@ const SEEDS_BY_SUBJECT = {
   "a leader is found at the last moment": [41000232],
   "a server that has run alone has used the lost zxids again": [41000405],
   "a server whose tree was replaced has no old logs": [41001446],
+  "a server that has run standalone still knows where its epochs have ended": [955963506],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>

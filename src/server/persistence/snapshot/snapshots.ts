@@ -299,8 +299,9 @@ export class Snapshots {
     counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
     this.#options.taken(zxid);
 
-    // Where earlier epochs have ended is known from the logs, which a purge may now remove.
-    if (config.epochFiles) writeEpochEnds(disk, zxid, database.lineage.epochEnds);
+    // Where earlier epochs have ended is known from the logs, which a purge may now remove. A
+    // standalone server needs the file too, because it may return to an ensemble and lead it.
+    writeEpochEnds(disk, zxid, database.lineage.epochEnds);
 
     report({ type: "SNAPSHOT_TAKEN", reason, zxid });
   }
