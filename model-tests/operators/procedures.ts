@@ -203,11 +203,12 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   const written = await installation.writeTo([host], found, changes);
   await installation.stop([host]);
 
-  // Members that have no leader find an ensemble of one, and may learn its changes.
+  // Members that have no leader find an ensemble of one, and may learn its changes. They are then
+  // a part of that ensemble, and no longer of an intact majority.
   const leaderless = installation.workingMembers.length === 0 ? installation.members : [];
   for (const other of leaderless.filter(({ isRunning }) => isRunning && isEnsembleOfOne)) {
     const mayHaveFollowed = includes(written, installation.contentOf(other).atMost);
-    if (mayHaveFollowed) installation.learn(other, { atMost: written });
+    if (mayHaveFollowed) installation.touch(other, { atMost: written });
   }
 
   const ensemble =

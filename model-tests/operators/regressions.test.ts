@@ -12,7 +12,7 @@ const SEEDS_BY_SUBJECT = {
   "salvage names the history that it drops": [41000101, 41000769, 41000915],
   "a refusal after several mistakes has advice that works": [812015, 821056, 270102126],
   "a server that was down is no copy of the last write": [811000],
-  "a member without a leader may follow an ensemble of one": [653070023],
+  "a member without a leader may follow an ensemble of one": [653070023, 596021983],
   "a leader is found at the last moment": [41000232],
   "a server that has run alone has used the lost zxids again": [41000405],
   "a server whose tree was replaced has no old logs": [41001446],
