@@ -82,6 +82,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
   if (!installation.isQuiet) await installation.write(1);
   const before = installation.contentOf(host);
   const files: CopiedFile[] = [];
+  let lacksOldLogs = before.lacksOldLogs || by === "zoetrope backup";
 
   if (by === "zoetrope backup") {
     files.push(...(await installation.commands.backup(host)));
@@ -98,19 +99,20 @@ async function takeCopy(installation: Installation): Promise<Copy> {
       await installation.meanwhile(1);
     }
   } else {
+    const newestSnapshot = () => numbered(host, "snapshot.").at(-1)?.name;
+    const snapshotAtFirst = newestSnapshot();
+
     for (const area of random.shuffled(["snap", "log"])) {
-      files.push(
-        ...readAll(
-          host,
-          host.files().filter((file) => file.area === area),
-        ),
-      );
+      // A snapshot that is younger than the copy of the logs has txns which those lack.
+      if (area === "snap" && newestSnapshot() !== snapshotAtFirst) lacksOldLogs = true;
+
+      const volume = host.files().filter((file) => file.area === area);
+      files.push(...readAll(host, volume));
       await installation.meanwhile(2);
     }
   }
 
   const { atMost } = installation.contentOf(host);
-  const lacksOldLogs = before.lacksOldLogs || by === "zoetrope backup";
   const copy = { by, files, content: { ...before, atMost, lacksOldLogs } };
   installation.copies.push(copy);
 
