@@ -695,7 +695,7 @@ export class Peer implements ReconfigurablePeer {
     const { leader } = chart.context;
     if (!isLeaderEstablished && leader !== null) {
       history.avoid(leader, loss);
-      this.leaveLeader("the leader has another history, which lacks writes that this server has");
+      this.leaveLeader("the leader has not shown that it has all the writes of this server");
     } else {
       const message = history.explainLoss(loss);
       chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });

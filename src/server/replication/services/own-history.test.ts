@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import type { Relation } from "../../../../spec/ensemble/histories.ts";
+import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { RecoveredFact } from "../../persistence/storage-facts.ts";
 import { OwnHistory, type OwnHistoryOptions } from "./own-history.ts";
 import type { IntroducedLearner } from "./role-services.ts";
@@ -35,4 +36,19 @@ test.for<[Happening[], Relation]>([
   const relations: Relation[] = [];
   history.compare(LEARNER, (relation) => relations.push(relation));
   expect(relations).toEqual([expected]);
+});
+
+test.for([
+  { isCertain: true, finding: "lacks changes of nodes" },
+  { isCertain: false, finding: "cannot check" },
+])("the refusal of a leader says only what is known: $finding", ({ isCertain, finding }) => {
+  const messages: string[] = [];
+  const history = new OwnHistory({
+    config: { initLimitTicks: 10, tickTimeMs: 2000 },
+    environment: { monotonicMs: () => 0 },
+    logger: ({ message }: { message: string }) => messages.push(message),
+  } as unknown as OwnHistoryOptions);
+
+  history.avoid(2 as ServerId, { after: null, upTo: 17 as Zxid, isCertain });
+  expect(messages).toEqual([expect.stringContaining(finding)]);
 });
