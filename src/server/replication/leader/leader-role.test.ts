@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { stubPeerChart, TestRoleServices } from "../../../../harness/in-memory/role-services.ts";
 import {
   type Epoch,
@@ -9,9 +9,12 @@ import {
 } from "../../../../spec/vocabulary.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { PacketType, writeQuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import { LeaderRole } from "./leader-role.ts";
+import type { LearnerHandler } from "./learner-handler.ts";
+import type { Primary } from "./primary.ts";
 
 const INIT_LIMIT_MS = 20_000;
 const SYNC_LIMIT_MS = 10_000;
@@ -148,3 +151,32 @@ test.each([
     }),
   );
 });
+
+// An observer master leaves every write that names a zxid to the leader, so both must agree.
+test.for([
+  { zxid: -1, isJudged: false },
+  { zxid: 0, isJudged: true },
+  { zxid: makeZxid(1, 5), isJudged: true },
+])(
+  "a forwarded write with the zxid $zxid is checked for moves: $isJudged",
+  ({ zxid, isJudged }) => {
+    const role = new LeaderRole(
+      new TestRoleServices().services,
+      stubPeerChart("leading.broadcast"),
+    );
+    const primary = { submit: vi.fn(), submitAt: vi.fn() };
+    role.primary = primary as unknown as Primary;
+
+    const write = new JuteWriter();
+    write.int64(7n);
+    write.int(1);
+    write.int(OpCode.setData);
+
+    const follower = { sid: 2 } as LearnerHandler;
+    const type = PacketType.REQUEST;
+    role.request(follower, { type, zxid: zxid as Zxid, data: write.take(), authinfo: null });
+
+    expect(primary.submitAt).toHaveBeenCalledTimes(isJudged ? 1 : 0);
+    expect(primary.submit).toHaveBeenCalledTimes(isJudged ? 0 : 1);
+  },
+);
