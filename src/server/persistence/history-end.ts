@@ -19,7 +19,7 @@ import { CONFIG_PATH, type Database } from "../tree/database.ts";
 import { changesNodes } from "../tree/lineage.ts";
 import { QUOTA_PATH } from "../tree/quota.ts";
 import { crc32 } from "../tree/store/crc32.ts";
-import { CTIME, CZXID } from "../tree/store/znode-records.ts";
+import { CTIME, CZXID, MTIME, MZXID, PZXID } from "../tree/store/znode-records.ts";
 import type { LogFile } from "./file-names.ts";
 import type { Job, Reader } from "./job.ts";
 import { LogCursor } from "./log/log-cursor.ts";
@@ -32,16 +32,36 @@ export function stampOf(zxid: Zxid, entry: Buffer): Stamp {
 /** Every tree has this node, and no txn creates it. So its czxid and ctime are free for a stamp. */
 const RESTORE_STAMP_PATH = QUOTA_PATH;
 
+/** What a tree shows of its last change. */
+interface LastChange {
+  /** The newest write that a node still shows. */
+  readonly stamp: Stamp | null;
+
+  /** This also covers deletes, which leave their zxid in the parent, but no time. */
+  readonly upTo: Zxid;
+}
+
 /**
  * Gives the beginning of a restored history a stamp, as a txn has one. A leader can then show that
  * it continues the same tree, although no log says so. A checksum of the tree takes the place of
  * the time, because each server is restored at another moment.
+ *
+ * @param lastChange what the tree showed before the restore removed its ephemeral nodes
  */
-export function stampRestore(database: Database, zxid: Zxid): void {
+export function stampRestore(database: Database, zxid: Zxid, lastChange: LastChange): void {
   const { tree, store } = database;
   const node = required(tree.get(RESTORE_STAMP_PATH), "Every tree has the node for quotas.");
   store.setLong(node, CZXID, zxid);
   store.setLong(node, CTIME, checksumOf(database));
+
+  // The removed nodes took their zxids with them, and overwrote those of earlier deletes in their
+  // parents. Without these, the server would follow a leader that lacks such a delete.
+  const { stamp, upTo } = lastChange;
+  store.setLong(node, PZXID, upTo);
+  if (stamp?.path !== undefined && tree.get(stamp.path) === undefined) {
+    store.setLong(node, MZXID, stamp.zxid);
+    store.setLong(node, MTIME, stamp.timeMs);
+  }
 }
 
 /** The tree's digest, and what that leaves out: the ACLs, and the nodes below /zookeeper. */
@@ -163,11 +183,8 @@ function mayChangeNodes(entry: Buffer): boolean {
   }
 }
 
-/**
- * The newest write that a node still shows. `upTo` also covers deletes, which leave their zxid in
- * the parent, but no time.
- */
-function lastChangeIn(tree: DataTree): { readonly stamp: Stamp | null; readonly upTo: Zxid } {
+/** Finds the last change without any log. It visits every node. */
+export function lastChangeIn(tree: DataTree): LastChange {
   // Servers write this node themselves, without a txn.
   const config = tree.get(CONFIG_PATH);
   let newest = tree.root;

@@ -13,7 +13,7 @@ import type { Environment } from "../../common/io/environment.ts";
 import type { Database } from "../tree/database.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
-import { stampRestore } from "./history-end.ts";
+import { lastChangeIn, stampRestore } from "./history-end.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
 import { type Job, remove } from "./job.ts";
 import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
@@ -76,6 +76,7 @@ export function removeEphemerals(database: Database, zxid: Zxid): void {
 export function* beginHistory(options: NewHistoryOptions): Job {
   const { disk, database, zxid, ensembleId = null, environment } = options;
   const epochs = new EpochFiles(disk);
+  const lastChange = lastChangeIn(database.tree);
 
   // No session continues: its client would rely on locks, watches and values of a history that no
   // longer exists.
@@ -85,7 +86,7 @@ export function* beginHistory(options: NewHistoryOptions): Job {
   // The members of the new ensemble come from its own configuration.
   database.setConfigText("", 0 as Zxid, 0);
   database.lastProcessedZxid = zxid;
-  stampRestore(database, zxid);
+  stampRestore(database, zxid, lastChange);
 
   // The epoch files go first. If the process dies before the snapshot, the old history only counts
   // as a restored one, and cannot win an election with the new epoch.
