@@ -117,10 +117,9 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
     const { isOtherHistory, loss } = await compare(copy, best, database);
     if (isOtherHistory && loss !== null && chosen === undefined) {
       throw new Refusal(
-        `${copy.where} and ${best.where} have different histories, ` +
-          "whose zxids cannot be compared. Only one of them can be continued. " +
-          "Nothing has been changed. See how they differ with `zoetrope compare`, " +
-          "and choose one with --from.",
+        `The files do not show that the history of ${copy.where} is a part of that of ` +
+          `${best.where}, and only one of them can be continued. Nothing has been changed. ` +
+          "See whether their nodes differ with `zoetrope compare`, and choose one with --from.",
       );
     }
     if (loss !== null) losses.push(loss);

@@ -4,7 +4,7 @@
  * the same advice. `npm run check -- operators` types these commands and checks what they cost.
  */
 import { isWholeEnsemble, type Loss, type Origin } from "../../../spec/ensemble/histories.ts";
-import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { REPAIR_METADATA, votersIn } from "../persistence/epoch-metadata.ts";
 import type { StorageFailure } from "../persistence/storage-facts.ts";
@@ -122,6 +122,31 @@ export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): str
   }[origin];
 
   return `${finding} ${cause} ${lastCopyAdvice(paths)}`;
+}
+
+/** For a server that does not follow the winner of an election, who has no quorum yet. */
+export function explainRefusedLeader(leader: ServerId, { upTo, isCertain }: Loss): string {
+  const changes = `this server's changes of nodes (up to ${formatZxid(upTo)})`;
+  const reaction = "This server keeps its data and votes for another leader.";
+  const choice =
+    "stop all servers, compare their data with `zoetrope compare`, " +
+    "and choose one with `zoetrope salvage --from`.";
+
+  // Servers with equal files may refuse each other in turn, and a rejoin takes a vote each time.
+  if (!isCertain) {
+    return (
+      `Server ${leader} was elected, but the servers cannot check whether it has ` +
+      `${changes}. The two may well have the same data. ${reaction} ` +
+      `If the servers find none, ${choice}`
+    );
+  }
+
+  return (
+    `Server ${leader} was elected, but it has another history, which lacks some of ${changes}. ` +
+    `${reaction} If the servers find none, and this one has the right data, ` +
+    `stop server ${leader}, and run \`zoetrope rejoin\` there, with its zoo.cfg. ` +
+    `Then start all servers. If you do not know which data is right, ${choice}`
+  );
 }
 
 /** For a repaired server whose leader's history ends at `kept`, or leaves its own there. */

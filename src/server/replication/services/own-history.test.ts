@@ -39,8 +39,8 @@ test.for<[Happening[], Relation]>([
 });
 
 test.for([
-  { isCertain: true, finding: "lacks changes of nodes" },
-  { isCertain: false, finding: "cannot check" },
+  { isCertain: true, finding: "has another history" },
+  { isCertain: false, finding: "may well have the same data" },
 ])("the refusal of a leader says only what is known: $finding", ({ isCertain, finding }) => {
   const messages: string[] = [];
   const history = new OwnHistory({
@@ -51,4 +51,5 @@ test.for([
 
   history.avoid(2 as ServerId, { after: null, upTo: 17 as Zxid, isCertain });
   expect(messages).toEqual([expect.stringContaining(finding)]);
+  expect(messages[0]!.includes("rejoin")).toBe(isCertain);
 });

@@ -36,6 +36,7 @@ import {
   explainFailure,
   explainForgottenTxns,
   explainLoss,
+  explainRefusedLeader,
   lastCopyAdvice,
   refusalToRunStandalone,
 } from "../../config/operator-advice.ts";
@@ -270,19 +271,9 @@ export class OwnHistory implements RoleHistory {
     const forMs = config.initLimitTicks * config.tickTimeMs;
     this.#avoided.set(leader, environment.monotonicMs() + forMs);
 
-    const finding = loss.isCertain
-      ? "it has another history, which lacks changes of nodes that this server has"
-      : "it cannot check whether it has all the changes of nodes that this server has";
-
     logger({
       level: "error",
-      message:
-        `Server ${leader} was elected, but ${finding} (up to ${formatZxid(loss.upTo)}). ` +
-        "This server keeps its data and votes for another leader. " +
-        "If the servers find none, and this one has the right data, " +
-        `stop server ${leader}, and run \`zoetrope rejoin\` there, with its zoo.cfg. ` +
-        "Then start all servers. If you do not know which data is right, stop all servers, and " +
-        "give their zoo.cfg files to `zoetrope salvage`, which shows how the histories differ.",
+      message: explainRefusedLeader(leader, loss),
       data: { code: "LEADER_REFUSED", leader },
     });
   }
