@@ -115,7 +115,7 @@ test("after a dropped write, later ones are dropped too, however many moves are 
   expect(toLeader).toEqual(["REVALIDATE", "REVALIDATE"]);
 });
 
-test("a local session that has lost a write can write again when it is resumed at its server", () => {
+test("writes are passed on again once their own server has asked to resume the session", () => {
   const { toLeader, request, resume, refuse } = master();
 
   resume(5);
