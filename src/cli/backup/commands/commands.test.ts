@@ -107,6 +107,17 @@ test("a backup has the same nodes, and a restored directory has those of the cho
   );
 });
 
+test("compare says which directory goes on after the compared moment", async () => {
+  cpSync(APACHE, join(directory, "older", "version-2"), { recursive: true });
+  expect(await run("compare", "@server", "@older")).not.toContain("later");
+
+  rmSync(join(directory, "older", "version-2", "log.10"));
+  const said = "@server has later transactions, up to 0x18: not compared.\n";
+  expect(await run("compare", "@server", "@older")).toContain(said);
+  expect(await run("compare", "@older", "@server")).toContain(said);
+  expect(await run("compare", "@older", "@server", "--at", "0xf")).not.toContain("later");
+});
+
 test("every refusal is reported in one sentence", async () => {
   expect(await run("restore", "@server", "--to", "@new", "--dry-run")).toBe(
     "--dry-run can be used only with --into, not with --to.\nexit code 1",

@@ -46,6 +46,16 @@ export async function compare(
       `${other} at ${formatZxid(secondDatabase.lastProcessedZxid)}\n`,
   );
 
+  // Somebody who chooses between two directories must not take equal nodes for equal histories.
+  const operands = [
+    { name: one, place: firstPlace, last: lastZxids[0] },
+    { name: other, place: secondPlace, last: lastZxids[1] },
+  ];
+  for (const { name, place, last } of operands) {
+    if (options.at !== undefined || place.file !== null || last <= zxid) continue;
+    stdout.print(`${name} has later transactions, up to ${formatZxid(last)}: not compared.\n`);
+  }
+
   let count = 0;
   function* lines(): Generator<string> {
     for (const { path, only, what } of differences(firstDatabase.tree, secondDatabase.tree)) {
