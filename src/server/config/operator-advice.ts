@@ -128,24 +128,23 @@ export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): str
 export function explainRefusedLeader(leader: ServerId, { upTo, isCertain }: Loss): string {
   const changes = `this server's changes of nodes (up to ${formatZxid(upTo)})`;
   const reaction = "This server keeps its data and votes for another leader.";
-  const choice =
-    "stop all servers, compare their data with `zoetrope compare`, " +
-    "and choose one with `zoetrope salvage --from`.";
+  const seeGuide =
+    'follow "This server has writes that the others lack" in docs/guide/troubleshoot.md.';
 
   // Servers with equal files may refuse each other in turn, and a rejoin takes a vote each time.
   if (!isCertain) {
     return (
       `Server ${leader} was elected, but the servers cannot check whether it has ` +
       `${changes}. The two may well have the same data. ${reaction} ` +
-      `If the servers find none, ${choice}`
+      `If no leader is found, ${seeGuide}`
     );
   }
 
   return (
     `Server ${leader} was elected, but it has another history, which lacks some of ${changes}. ` +
-    `${reaction} If the servers find none, and this one has the right data, ` +
+    `${reaction} If no leader is found, and this one has the right data, ` +
     `stop server ${leader}, and run \`zoetrope rejoin\` there, with its zoo.cfg. ` +
-    `Then start all servers. If you do not know which data is right, ${choice}`
+    `Then start all servers. If you do not know which data is right, ${seeGuide}`
   );
 }
 

@@ -54,8 +54,8 @@ export function stampRestore(database: Database, zxid: Zxid, lastChange: LastCha
   store.setLong(node, CZXID, zxid);
   store.setLong(node, CTIME, checksumOf(database));
 
-  // The removed nodes took their zxids with them, and overwrote those of earlier deletes in their
-  // parents. Without these, the server would follow a leader that lacks such a delete.
+  // The removal has overwritten the pzxid of each parent, which is the only trace of a delete. If
+  // this node did not keep the last change, the server would follow a leader that lacks it.
   const { stamp, upTo } = lastChange;
   store.setLong(node, PZXID, upTo);
   if (stamp?.path !== undefined && tree.get(stamp.path) === undefined) {
