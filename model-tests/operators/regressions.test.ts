@@ -19,6 +19,7 @@ const SEEDS_BY_SUBJECT = {
   "a server that has run standalone still knows where its epochs have ended": [955963506],
   "a snapshot that was copied after the logs has a removal that they lack": [222047783],
   "a restore remembers a delete beside an ephemeral node that it removes": [320000588],
+  "a leader that lacks committed txns has used the zxid of a removal again": [330000847],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>

@@ -77,6 +77,23 @@ test("a leader that has the last named change may still lack a later removal of 
   expect(loss).toEqual({ after: null, upTo: 7, isCertain: false });
 });
 
+test.for([
+  { lastShared: 8, isInDoubt: true },
+  { lastShared: 9, isInDoubt: false },
+])("the zxid of a removal is trusted only if no committed txn is dropped: %o", (expected) => {
+  const committed = 9 as Zxid;
+  const own = {
+    origin: "ensemble",
+    lastZxid: 10 as Zxid,
+    lastChange: stampAt(5),
+    changedUpTo: 7 as Zxid,
+  } as const;
+  const lastShared = expected.lastShared as Zxid;
+  const loss = lossBy({ own, committed, relation: "shared", lastShared });
+
+  expect(loss).toEqual(expected.isInDoubt ? { after: null, upTo: 7, isCertain: false } : null);
+});
+
 test.for<[Origin, peerEpoch: number, mayVote: boolean]>([
   ["restored", 0, true],
   ["restored", 4, false],

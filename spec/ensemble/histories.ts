@@ -222,13 +222,14 @@ export function lossBy(replacement: Replacement): Loss | null {
     return { after: relation === "unproven" ? null : lastShared, upTo, isCertain: true };
   }
 
+  // In Zab, equal zxids are proof enough. But in Zab, no leader lacks a committed txn either.
+  if (relation === "shared" && !(isPlainZab && lastShared < committed)) return null;
+
   // The change that the leader has found may not be the last one: a removed node leaves no stamp in
   // the tree. And a leader that has the zxid of a restore, but not its stamp, has another tree.
   const hasUnnamedChange = (own.lastChange?.zxid ?? ZERO_ZXID) < upTo;
   const isOtherRestore = counterOf(own.lastZxid) === 0 && lastShared >= own.lastZxid;
-  const mayLackMore = relation === "sameChanges" && (hasUnnamedChange || isOtherRestore);
-
-  const isUnproven = relation === "unproven" || mayLackMore;
+  const isUnproven = relation === "unproven" || hasUnnamedChange || isOtherRestore;
   return isUnproven ? { after: null, upTo, isCertain: false } : null;
 }
 
