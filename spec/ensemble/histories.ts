@@ -28,7 +28,7 @@ import {
 /**
  * Who has written the end of a history.
  * - ensemble: a leader, whose epoch a quorum had accepted.
- * - standalone: the server itself, without an ensemble. All its txns count as acknowledged.
+ * - standalone: one server, alone or as an ensemble of one. All its txns count as acknowledged.
  * - restored: a command has made an earlier tree the beginning of a new epoch (`restore`, `salvage`
  *   or `cut`), and no quorum has accepted that yet.
  */

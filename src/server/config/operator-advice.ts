@@ -117,7 +117,7 @@ export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): str
 
   const cause = {
     ensemble: "Other servers must have come back with empty, older or foreign files.",
-    standalone: "It has acknowledged them as a standalone server.",
+    standalone: "It has acknowledged them as a standalone server, or as an ensemble of one.",
     restored: "It has been restored, and the ensemble was founded without it.",
   }[origin];
 

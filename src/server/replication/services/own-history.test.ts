@@ -1,7 +1,8 @@
 import { expect, test } from "vitest";
-import type { Relation } from "../../../../spec/ensemble/histories.ts";
+import type { Origin, Relation } from "../../../../spec/ensemble/histories.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { RecoveredFact } from "../../persistence/storage-facts.ts";
+import { Database } from "../../tree/database.ts";
 import { OwnHistory, type OwnHistoryOptions } from "./own-history.ts";
 import type { IntroducedLearner } from "./role-services.ts";
 
@@ -52,4 +53,28 @@ test.for([
   history.avoid(2 as ServerId, { after: null, upTo: 17 as Zxid, isCertain });
   expect(messages).toEqual([expect.stringContaining(finding)]);
   expect(messages[0]!.includes("rejoin")).toBe(isCertain);
+});
+
+/** The server has the id 1. */
+test.for<[earlierVoters: number[], voters: number[], origin: Origin]>([
+  [[1], [1, 2, 3], "standalone"],
+  [[9], [1, 2, 3], "standalone"],
+  [[1], [1], "ensemble"],
+  [[2], [1, 2], "ensemble"],
+  [[2], [2], "ensemble"],
+  [[1, 9], [1, 2, 3], "ensemble"],
+])("files of the voters %j, among the voters %j, have the origin %s", ([earlier, now, origin]) => {
+  const servers = now.map((id) => ({ id, kind: "participant" }));
+  const history = new OwnHistory({
+    config: { standalone: false, serverId: 1, servers },
+    storage: { epochs: { identity: null } },
+    replica: { database: new Database() },
+  } as unknown as OwnHistoryOptions);
+
+  const epochMetadata = JSON.stringify([{ voters: earlier }]);
+  history.recovered({ lastZxid: 5, epochMetadata } as RecoveredFact);
+  expect(history.end.origin).toBe(origin);
+
+  history.accepted();
+  expect(history.end.origin).toBe("ensemble");
 });

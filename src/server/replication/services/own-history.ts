@@ -40,7 +40,7 @@ import {
   lastCopyAdvice,
   refusalToRunStandalone,
 } from "../../config/operator-advice.ts";
-import { originIn } from "../../persistence/epoch-metadata.ts";
+import { originIn, votersIn } from "../../persistence/epoch-metadata.ts";
 import { findInTree, stampOf } from "../../persistence/history-end.ts";
 import { type Job, run, wait } from "../../persistence/job.ts";
 import type { Storage } from "../../persistence/storage.ts";
@@ -79,6 +79,9 @@ export class OwnHistory implements RoleHistory {
    */
   #hasHadId = false;
 
+  /** Whether the files come from an ensemble of one, and no larger one has accepted them since. */
+  #hasRunAlone = false;
+
   #isFirstRecovery = true;
 
   /** The last committed txn of a damaged history, until a leader's history has replaced it. */
@@ -99,15 +102,16 @@ export class OwnHistory implements RoleHistory {
 
   get end(): HistoryEnd {
     const { lastProcessedZxid: lastZxid, lineage } = this.#options.replica.database;
-    if (this.#examined?.lastZxid === lastZxid) return this.#examined;
+    const origin = this.#origin;
+    if (this.#examined?.lastZxid === lastZxid) return { ...this.#examined, origin };
 
     // A leader may have added txns, or replaced the tree, before its epoch failed.
     const { lastTxn, lastChange, changedUpTo } = lineage;
-    return { origin: this.#origin, lastZxid, lastTxn, lastChange, changedUpTo };
+    return { origin, lastZxid, lastTxn, lastChange, changedUpTo };
   }
 
   get #origin(): Origin {
-    return this.#examined?.origin ?? "ensemble";
+    return this.#hasRunAlone ? "standalone" : (this.#examined?.origin ?? "ensemble");
   }
 
   recovered(fact: RecoveredFact): string | null {
@@ -117,6 +121,7 @@ export class OwnHistory implements RoleHistory {
     this.#hadCommitted = hadCommitted ?? this.#hadCommitted;
 
     if (!config.standalone) {
+      this.#hasRunAlone ||= this.#isFirstRecovery && isOfEnsembleOfOne(metadata, config);
       this.#takeRecovered(ownHistory ?? null, lastZxid);
       return null;
     }
@@ -153,6 +158,7 @@ export class OwnHistory implements RoleHistory {
 
   accepted(): void {
     this.#examined = null;
+    this.#hasRunAlone = false;
     this.#hasHadId = true;
     this.#avoided.clear();
     this.#outdatedLeaders = 0;
@@ -333,6 +339,20 @@ export class OwnHistory implements RoleHistory {
 
     return isLooking && this.#examined !== null && !mayVoteFor(this.#examined, vote);
   }
+}
+
+/**
+ * Whether one voter has written these files without any of the voters that the server now joins.
+ * Like a standalone server, it may have used the epochs and zxids that they have used too.
+ */
+function isOfEnsembleOfOne(epochMetadata: string | null, config: ServerConfig): boolean {
+  const [voter, ...more] = votersIn(epochMetadata);
+  if (voter === undefined || more.length > 0) return false;
+
+  const others = config.servers.filter(
+    ({ id, kind }) => kind === "participant" && id !== config.serverId,
+  );
+  return others.length > 0 && others.every(({ id }) => id !== voter);
 }
 
 function restoredNotice({ lastZxid }: HistoryEnd, config: ServerConfig): string {
