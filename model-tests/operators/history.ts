@@ -55,10 +55,16 @@ export function includes(history: History, part: History): boolean {
   return false;
 }
 
-/** Whether the last change has removed a node. A tree does not show which txn has done that. */
-export function endsWithRemoval({ before, nodes, lock }: History): boolean {
+/**
+ * Whether the last change of a history from `atLeast` up to `atMost` has removed a node. A tree
+ * does not show which txn has done that.
+ */
+export function mayEndWithRemoval(atLeast: History, atMost: History): boolean {
+  const { before, nodes, lock } = atMost;
   if (before === null) return false;
-  return nodes.length < before.nodes.length || (lock === null && before.lock !== null);
+
+  const isRemoval = nodes.length < before.nodes.length || (lock === null && before.lock !== null);
+  return isRemoval || (atMost !== atLeast && mayEndWithRemoval(atLeast, before));
 }
 
 /** The beginning of a history, up to the change with this zxid. */

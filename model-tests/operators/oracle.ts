@@ -4,7 +4,7 @@
  * spec/ensemble/histories.ts). It also fails a refusal that has protected nothing, but only until
  * the operator's second mistake. After that, it is enough that the advice of a refusal works.
  */
-import { describe, EMPTY, endsWithRemoval, type History, includes } from "./history.ts";
+import { describe, EMPTY, type History, includes, mayEndWithRemoval } from "./history.ts";
 
 /** The truth about the files of one host, or of a copy. */
 export interface Content {
@@ -143,7 +143,9 @@ function checkIntactMajority(servers: readonly Observation[], served: History | 
       const change = `${describe(content.atLeast)} has become ${describe(served)}`;
       throw new Violation("MinorityReplacesNothing", change);
     }
-    if (serves === null) {
+
+    // A server that waits for voters outside the ensemble can win every election, and never lead.
+    if (serves === null && !servers.some((other) => awaitsOthers(other.content, servers))) {
       throw new Violation("NoNeedlessRefusal", `server ${id} of an intact majority does not serve`);
     }
   }
@@ -259,20 +261,24 @@ function hasReasonToRefuse(
   servers: readonly Observation[],
 ): boolean {
   // Its earlier voters, another ensemble or a later epoch may have a second leader.
-  const awaitsOthers = content.voters.some((voter) => servers.every(({ id }) => id !== voter));
   const isForeign = content.ensemble !== null && content.ensemble !== leader.ensemble;
-  if (awaitsOthers || isForeign || isAhead || content.kind === "damaged") return true;
+  if (awaitsOthers(content, servers) || isForeign || isAhead) return true;
+  if (content.kind === "damaged") return true;
 
   const hasMore = !includes(leader.atLeast, content.atMost);
   return hasMore || isInDoubt(content, leader);
 }
 
+/** Whether the files name a voter that is none of these servers. */
+function awaitsOthers({ voters }: Content, servers: readonly Observation[]): boolean {
+  return voters.some((voter) => servers.every(({ id }) => id !== voter));
+}
+
 /** Whether only old logs could show that the leader has the learner's changes, and may be gone. */
 function isInDoubt(learner: Content, leader: Content): boolean {
   const needsProof = [learner, leader].some((it) => hasGoneOnAlone(it) || it.kind === "restored");
-  return (
-    needsProof && (leader.lacksOldLogs || (learner.lacksOldLogs && endsWithRemoval(learner.atMost)))
-  );
+  const lacksStamp = learner.lacksOldLogs && mayEndWithRemoval(learner.atLeast, learner.atMost);
+  return needsProof && (leader.lacksOldLogs || lacksStamp);
 }
 
 /** As a standalone server, or as an ensemble of one. */

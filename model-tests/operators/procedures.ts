@@ -3,6 +3,7 @@
  * procedure chooses its hosts and its details at random, and tells the installation what the files
  * really hold afterwards. None is written for a known fault: the oracle judges whatever results.
  */
+import { ensembleIdIn } from "../../src/server/persistence/snapshot/snapshot-format.ts";
 import { EMPTY, includes } from "./history.ts";
 import { type Copy, type Installation, required, STANDALONE } from "./installation.ts";
 import { NOTHING, Violation } from "./oracle.ts";
@@ -164,7 +165,16 @@ function putCopy(
   const keptVoters = leavesOthers ? before.voters : [];
   const voters = selection === "snapshots and logs" ? keptVoters : content.voters;
   const hasRunAlone = content.hasRunAlone || (hasLedItself && voters.length !== 1);
-  installation.touch(host, { ...content, kind, voters, hasRunAlone });
+
+  // A standalone server does not write the id of its former ensemble into its snapshots.
+  const lacksIdFile = content.hasRunAlone && selection !== "all files" && !leavesOthers;
+  const ensemble = lacksIdFile && !hasIdInSnapshot(host) ? null : content.ensemble;
+  installation.touch(host, { ...content, kind, voters, hasRunAlone, ensemble });
+}
+
+function hasIdInSnapshot(host: Host): boolean {
+  const [newest] = readAll(host, numbered(host, "snapshot.").slice(-1));
+  return newest !== undefined && ensembleIdIn(newest.bytes) !== null;
 }
 
 const plainCopies = ({ copies }: Installation) =>

@@ -20,6 +20,10 @@ const SEEDS_BY_SUBJECT = {
   "a snapshot that was copied after the logs has a removal that they lack": [222047783],
   "a restore remembers a delete beside an ephemeral node that it removes": [320000588],
   "a leader that lacks committed txns has used the zxid of a removal again": [330000847],
+  "a copy of a running server may end with any of its last changes": [340001238],
+  "the snapshots of a former member have lost the id of its ensemble": [340001364],
+  "an ensemble of one has used an epoch again, whose logs the leader lacks": [350001337],
+  "the winner of every election waits for the voter of a test host": [350001943],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
