@@ -364,11 +364,12 @@ export class Installation {
     for (const host of serving) {
       // A server that was behind or has run apart may have been sent a tree, and no txns.
       const before = this.contentOf(host);
+      const isSetAside = /code=(HISTORY_REPLACED|SET_ASIDE)/.test(host.output);
       const lacksOldLogs =
-        before.lacksOldLogs ||
-        before.atLeast !== served ||
-        before.kind === "damaged" ||
-        host.output.includes("code=HISTORY_REPLACED");
+        before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged" || isSetAside;
+
+      const oldLogs = includes(served, before.atLeast) ? before.staleLogs : before.atMost;
+      const staleLogs = isSetAside ? EMPTY : oldLogs;
 
       const history = {
         atLeast: served,
@@ -376,6 +377,7 @@ export class Installation {
         knowsOf: EMPTY,
         voters: this.config.voters,
         line,
+        staleLogs,
       };
       this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone, lacksOldLogs });
       this.#intact.add(host);

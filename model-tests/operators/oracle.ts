@@ -44,6 +44,9 @@ export interface Content {
 
   /** Whether old logs may be missing, so that a server cannot look up old txns. */
   readonly lacksOldLogs: boolean;
+
+  /** Changes that are still in old logs, although a leader's tree has replaced them unnoticed. */
+  readonly staleLogs: History;
 }
 
 export const NOTHING: Content = {
@@ -56,6 +59,7 @@ export const NOTHING: Content = {
   voters: [],
   hasRunAlone: false,
   lacksOldLogs: false,
+  staleLogs: EMPTY,
 };
 
 /** One server after its start, or after a while in which others were started. */
@@ -106,7 +110,7 @@ export function judge(servers: readonly Observation[], mistakes: number): Histor
     checkNotOutvoted(server, servers, served);
     if (server.serves === null) continue;
 
-    checkNothingLost(server, served);
+    checkNothingLost(server, servers, served);
     checkLossIsReported(server, servers, served);
   }
   return served;
@@ -192,10 +196,19 @@ function checkNotOutvoted(
   }
 }
 
-function checkNothingLost({ id, content }: Observation, served: History): void {
+function checkNothingLost(
+  { id, content }: Observation,
+  servers: readonly Observation[],
+  served: History,
+): void {
   // A server that cannot know of a commit must obey its leader.
   const mustObey = content.kind === "unmarked" || content.kind === "damaged";
   if (mustObey || includes(served, content.atLeast)) return;
+
+  // A leader that has lost these very changes unnoticed finds them in its logs (docs/guarantees.md).
+  const isMisled = (leader: Content) =>
+    mayHave(leader, served) && includes(leader.staleLogs, content.atLeast);
+  if (servers.some((other) => isMisled(other.content))) return;
 
   // The next client in line may hold the lock, and its former holder can continue its session.
   const isReleaseUndone =

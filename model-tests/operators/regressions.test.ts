@@ -24,6 +24,7 @@ const SEEDS_BY_SUBJECT = {
   "the snapshots of a former member have lost the id of its ensemble": [340001364],
   "an ensemble of one has used an epoch again, whose logs the leader lacks": [350001337],
   "the winner of every election waits for the voter of a test host": [350001943],
+  "a leader's old logs have changes that it has lost unnoticed": [370001767],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
