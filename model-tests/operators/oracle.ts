@@ -135,11 +135,14 @@ function mayHave({ atLeast, atMost }: Content, history: History): boolean {
   return includes(atMost, history) && includes(history, atLeast);
 }
 
-/** Intact servers keep what a majority of them has. One that was down may lack the last changes. */
+/**
+ * What a majority of intact servers has must be served, after any number of mistakes. One that was
+ * down may lack the last changes. Whether each of them has to serve is left to `checkRefusals`.
+ */
 function checkIntactMajority(servers: readonly Observation[], served: History | null): void {
   const intact = servers.filter(({ isIntact }) => isIntact);
 
-  for (const { id, content, serves } of intact) {
+  for (const { content } of intact) {
     const holders = intact.filter((other) => includes(other.content.atLeast, content.atLeast));
     if (!isQuorum(holders, servers)) continue;
 
@@ -149,8 +152,8 @@ function checkIntactMajority(servers: readonly Observation[], served: History | 
     }
 
     // A server that waits for voters outside the ensemble can win every election, and never lead.
-    if (serves === null && !servers.some((other) => awaitsOthers(other.content, servers))) {
-      throw new Violation("NoNeedlessRefusal", `server ${id} of an intact majority does not serve`);
+    if (served === null && !servers.some((other) => awaitsOthers(other.content, servers))) {
+      throw new Violation("NoNeedlessRefusal", "nobody serves, although a majority is intact");
     }
   }
 }

@@ -25,6 +25,7 @@ const SEEDS_BY_SUBJECT = {
   "an ensemble of one has used an epoch again, whose logs the leader lacks": [350001337],
   "the winner of every election waits for the voter of a test host": [350001943],
   "a leader's old logs have changes that it has lost unnoticed": [370001767],
+  "an intact server cannot show its last removal to a leader that has run alone": [380000380],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
