@@ -222,8 +222,9 @@ export function lossBy(replacement: Replacement): Loss | null {
     return { after: relation === "unproven" ? null : lastShared, upTo, isCertain: true };
   }
 
-  // In Zab, equal zxids are proof enough. But in Zab, no leader lacks a committed txn either.
-  if (relation === "shared" && !(isPlainZab && lastShared < committed)) return null;
+  // A leader that lacks committed txns has left Zab's rules, and may have used their zxids again.
+  const areZxidsInDoubt = isPlainZab && lastShared < committed;
+  if (relation === "shared" && !areZxidsInDoubt) return null;
 
   // The change that the leader has found may not be the last one: a removed node leaves no stamp in
   // the tree. And a leader that has the zxid of a restore, but not its stamp, has another tree.

@@ -75,6 +75,11 @@ test.for<[earlierVoters: number[], voters: number[], origin: Origin]>([
   history.recovered({ lastZxid: 5, epochMetadata } as RecoveredFact);
   expect(history.end.origin).toBe(origin);
 
+  const relations: Relation[] = [];
+  const formerObserver = { ...LEARNER, identity: null };
+  history.compare(formerObserver, (relation) => relations.push(relation));
+  expect(relations).toEqual(["shared"]);
+
   history.accepted();
   expect(history.end.origin).toBe("ensemble");
 });

@@ -79,7 +79,11 @@ export class OwnHistory implements RoleHistory {
    */
   #hasHadId = false;
 
-  /** Whether the files come from an ensemble of one, and no larger one has accepted them since. */
+  /**
+   * Whether the files come from an ensemble of one, and no larger one has accepted them since. As a
+   * learner, the server then asks for proof. As a leader, it still trusts the zxids of its learners,
+   * which may be its former observers.
+   */
   #hasRunAlone = false;
 
   #isFirstRecovery = true;
@@ -102,7 +106,7 @@ export class OwnHistory implements RoleHistory {
 
   get end(): HistoryEnd {
     const { lastProcessedZxid: lastZxid, lineage } = this.#options.replica.database;
-    const origin = this.#origin;
+    const origin = this.#hasRunAlone ? "standalone" : this.#origin;
     if (this.#examined?.lastZxid === lastZxid) return { ...this.#examined, origin };
 
     // A leader may have added txns, or replaced the tree, before its epoch failed.
@@ -111,7 +115,7 @@ export class OwnHistory implements RoleHistory {
   }
 
   get #origin(): Origin {
-    return this.#hasRunAlone ? "standalone" : (this.#examined?.origin ?? "ensemble");
+    return this.#examined?.origin ?? "ensemble";
   }
 
   recovered(fact: RecoveredFact): string | null {
@@ -262,7 +266,7 @@ export class OwnHistory implements RoleHistory {
   }
 
   explainLoss(loss: Loss): string {
-    return explainLoss(loss, this.#origin, this.#options.config);
+    return explainLoss(loss, this.end.origin, this.#options.config);
   }
 
   explainFailure(failure: StorageFailure): string {
@@ -342,7 +346,7 @@ export class OwnHistory implements RoleHistory {
 }
 
 /**
- * Whether one voter has written these files without any of the voters that the server now joins.
+ * Whether these files had a single voter, which is not one of the other voters in zoo.cfg.
  * Like a standalone server, it may have used the epochs and zxids that they have used too.
  */
 function isOfEnsembleOfOne(epochMetadata: string | null, config: ServerConfig): boolean {
