@@ -65,3 +65,35 @@ test("a restored server that starts late joins, although its nodes have changed 
   await installation.untilSettled(hosts);
   expect(await late.serves(), late.output).toBe(true);
 });
+
+test("a server does not keep its own txns of an epoch that its leader has used too", async () => {
+  await using site = simulatedSite(1, settingsOf(1));
+  const installation = new Installation(site, 1);
+  const hosts = site.hosts.slice(0, 3);
+  const [others, apart] = [hosts.slice(0, 2), hosts[2]!];
+
+  installation.configure(hosts);
+  await installation.bringUp();
+  await installation.withClient(apart, (zk) => zk.create("/common", null));
+  await installation.stop(hosts);
+
+  for (const host of others) host.start(installation.config);
+  await installation.untilSettled(others);
+  await installation.withClient(others[0]!, (zk) => zk.create("/later", null));
+
+  // Its sessions take more zxids than the others have used, so the leader sends a TRUNC.
+  const alone = { voters: [apart.id], observers: [] };
+  await installation.forceNewEnsemble(apart, alone);
+  apart.start(alone);
+  await installation.untilSettled([apart]);
+  for (let count = 0; count < 6; count++) await installation.historyAt(apart);
+  await installation.stop([apart]);
+
+  // After this, the files do not say any more that the server has run alone.
+  await installation.forceNewEnsemble(apart, installation.config);
+  apart.start(installation.config);
+  await installation.untilSettled(hosts);
+
+  const later = await installation.withClient(apart, (zk) => zk.exists("/later"));
+  expect(later, apart.output).not.toBeNull();
+});

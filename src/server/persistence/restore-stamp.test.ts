@@ -6,7 +6,7 @@ import { directoryOn } from "../../../harness/in-memory/data-directories.ts";
 import { makeZxid } from "../../../spec/vocabulary.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../testing/host/fake-disk.ts";
 import { Database } from "../tree/database.ts";
-import { lastChangeIn } from "./history-end.ts";
+import { lastChangeIn, originWithoutEpochFile } from "./history-end.ts";
 import { run } from "./job.ts";
 import { beginHistory } from "./new-history.ts";
 
@@ -36,6 +36,14 @@ test.for([{ data: "y" }, { reader: "bob" }, { limit: "count=2" }])(
   "the restore of a tree with %o has another stamp",
   async (difference) => expect(await checksumOf(difference)).not.toBe(await checksumOf({})),
 );
+
+test("without epoch files, a tree counts as restored until a leader begins an epoch", async () => {
+  const database = new Database();
+  await restore(database, 1000);
+
+  expect(originWithoutEpochFile(database.tree, makeZxid(1000, 4))).toBe("restored");
+  expect(originWithoutEpochFile(database.tree, makeZxid(1001, 1))).toBe("ensemble");
+});
 
 /** A missing node is created, and an existing one is written or deleted. */
 const change = fc.record({
