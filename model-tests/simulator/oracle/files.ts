@@ -85,7 +85,10 @@ export class Files {
       this.#appliedMs = clock.nowMs;
       const takesSnapshots = config.snapCount !== null && storage.log.logsTxns;
       const hasFault = this.#facts.quietSinceMs > clock.nowMs;
-      if (this.#hasJob || !takesSnapshots || hasFault) {
+
+      // No snapshot may begin during a synchronization, which a reconfig can cause without a fault.
+      const isSynchronizing = !replica.database.exact;
+      if (this.#hasJob || !takesSnapshots || hasFault || isSynchronizing) {
         logged = [];
       } else {
         verdict.require(
