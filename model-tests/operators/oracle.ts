@@ -208,7 +208,7 @@ function checkNothingLost(
   const mustObey = content.kind === "unmarked" || content.kind === "damaged";
   if (mustObey || includes(served, content.atLeast)) return;
 
-  // A leader that has lost these very changes unnoticed finds them in its logs (docs/guarantees.md).
+  // A leader that has lost these changes unnoticed finds them in its logs (docs/guarantees.md).
   const isMisled = (leader: Content) =>
     mayHave(leader, served) && includes(leader.staleLogs, content.atLeast);
   if (servers.some((other) => isMisled(other.content))) return;

@@ -70,7 +70,8 @@ test("a server does not keep its own txns of an epoch that its leader has used t
   await using site = simulatedSite(1, settingsOf(1));
   const installation = new Installation(site, 1);
   const hosts = site.hosts.slice(0, 3);
-  const [others, apart] = [hosts.slice(0, 2), hosts[2]!];
+  const others = hosts.slice(0, 2);
+  const apart = hosts[2]!;
 
   installation.configure(hosts);
   await installation.bringUp();

@@ -81,8 +81,8 @@ export class OwnHistory implements RoleHistory {
 
   /**
    * Whether the files come from an ensemble of one, and no larger one has accepted them since. As a
-   * learner, the server then asks for proof. As a leader, it still trusts the zxids of its learners,
-   * which may be its former observers.
+   * learner, the server then asks for proof. As a leader, it still trusts the zxids of its
+   * learners, which may be its former observers.
    */
   #hasRunAlone = false;
 
