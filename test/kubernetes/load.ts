@@ -22,7 +22,8 @@ export class Load implements AsyncDisposable {
   #writers: Promise<void>[] = [];
   #isRunning = true;
   #interrupted = 0;
-  #lastWriteMs = performance.now();
+
+  /** The longest time in which one client got no write through, whatever the others did. */
   #longestPauseMs = 0;
 
   constructor(address: string, options: ClientOptions = {}) {
@@ -40,38 +41,37 @@ export class Load implements AsyncDisposable {
       await zk.create(`${this.#root}/session-${at}`, null, { ephemeral: true });
     }
 
-    this.#lastWriteMs = performance.now();
     this.#writers = this.#clients.map((zk) => this.#write(zk));
   }
 
   async #write(zk: ZooKeeper): Promise<void> {
+    let lastWriteMs = performance.now();
+    const endPause = () => {
+      this.#longestPauseMs = Math.max(this.#longestPauseMs, performance.now() - lastWriteMs);
+      lastWriteMs = performance.now();
+    };
+
     while (this.#isRunning) {
       try {
         this.#acknowledged.push(await zk.create(`${this.#root}/w`, null, { sequential: true }));
-        this.#notePause();
+        endPause();
       } catch (error) {
         if (error instanceof ConnectionLoss) this.#interrupted++;
         else this.#unexpected.push(error);
       }
       await sleep(100);
     }
+    endPause();
   }
 
-  #notePause(): void {
-    const nowMs = performance.now();
-    this.#longestPauseMs = Math.max(this.#longestPauseMs, nowMs - this.#lastWriteMs);
-    this.#lastWriteMs = nowMs;
-  }
-
-  /** Stops the writes. Rejects if any client misses a write or a session, or they paused longer. */
+  /** Stops the writes. Rejects if any client misses a write or a session, or paused for longer. */
   async verify(maxPauseMs: number): Promise<string> {
     this.#isRunning = false;
     await Promise.all(this.#writers);
-    this.#notePause();
 
     const pauseMs = Math.round(this.#longestPauseMs);
     assert.ifError(this.#unexpected[0]);
-    assert(pauseMs < maxPauseMs, `No write succeeded for ${pauseMs} ms.`);
+    assert(pauseMs < maxPauseMs, `No write of a client succeeded for ${pauseMs} ms.`);
 
     const sessions = this.#clients.map((_, at) => `${this.#root}/session-${at}`);
     for (const zk of this.#clients) {

@@ -106,9 +106,11 @@ END
 start kube-controller-manager --kubeconfig=config --leader-elect=false
 start kube-scheduler --kubeconfig=config --leader-elect=false
 start kubelet --kubeconfig=config --config=kubelet.yaml --node-ip=$address
+
+# In a large cluster, a Service still leads to a deleted pod for some seconds. Here it does too.
 start kube-proxy --kubeconfig=config --oom-score-adj=0 --conntrack-max-per-core=0 \
   --conntrack-tcp-timeout-established=0 --conntrack-tcp-timeout-close-wait=0 \
-  --cluster-cidr=10.244.0.0/24
+  --cluster-cidr=10.244.0.0/24 --iptables-min-sync-period=3s
 
 await kubectl wait --for=condition=Ready --timeout=0 node/node
 await kubectl get serviceaccount default
