@@ -70,7 +70,8 @@ disruptionBudget: true
 # Two servers on one node would fail together. Choose `preferred` for a trial on fewer nodes.
 separateNodes: required
 
-# A server stops within 2.5 s. If it hangs, Kubernetes kills it after this time.
+# A pod serves for 5 s more while it leaves the Service, and its server then stops within 2.5 s. If
+# it hangs, Kubernetes kills it after this time, which includes those 5 s.
 terminationGracePeriodSeconds: 30
 
 diagnosticMode:

@@ -141,6 +141,11 @@ spec:
             {{- if .Values.monitoring.metrics }}
             - { name: metrics, containerPort: 7000 }
             {{- end }}
+          # The server goes on until every node has taken the pod out of the Service. Otherwise its
+          # clients could reconnect to the address of a pod that is gone, and get no answer.
+          lifecycle:
+            preStop:
+              exec: { command: [sleep, "5"] }
           readinessProbe:
             exec: { command: [/usr/local/lib/zoetrope-image/pod.sh, ready] }
             periodSeconds: 5
