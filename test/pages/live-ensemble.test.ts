@@ -112,7 +112,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
         await Promise.all(Array.from({ length: 100 }, () => zk.setData("/app", "x")));
         return titles();
       })
-      .toMatch(/Server \d to Server \d: PROPOSAL ×\d+ 0x1000/);
+      .toMatch(/Server \d to Server \d: PROPOSAL ×[\d,]+ 0x1000/);
 
     await zk.close();
     expect(errors).toEqual([]);
