@@ -143,7 +143,7 @@ spec:
             - { name: election, containerPort: 3888 }
             - { name: admin, containerPort: 8080 }
             - { name: metrics, containerPort: 7000 }
-          # The server goes on until every node has taken the pod out of the Service. Otherwise its
+          # This gives the nodes time to take the pod out of the Service. Otherwise the server's
           # clients could reconnect to the address of a pod that is gone, and get no answer.
           lifecycle:
             preStop:

@@ -141,7 +141,7 @@ spec:
             {{- if .Values.monitoring.metrics }}
             - { name: metrics, containerPort: 7000 }
             {{- end }}
-          # The server goes on until every node has taken the pod out of the Service. Otherwise its
+          # This gives the nodes time to take the pod out of the Service. Otherwise the server's
           # clients could reconnect to the address of a pod that is gone, and get no answer.
           lifecycle:
             preStop:
