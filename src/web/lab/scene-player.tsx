@@ -2,7 +2,7 @@
  * The lab's menu of prepared scenes. It shows the chosen scene step by step: an explanation, and a
  * button that becomes active when what the step describes has happened.
  */
-import { useState } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 import type { Action, LabEnsemble } from "./lab-ensemble.ts";
 import { SCENES, type Scene } from "./scenes.ts";
 
@@ -18,8 +18,14 @@ export interface ScenePlayerProps {
 export function ScenePlayer({ ensemble, scene, choose, act }: ScenePlayerProps) {
   const [stepIndex, setStepIndex] = useState(0);
   const step = scene?.steps[stepIndex];
-  const isStepDone = step?.until?.(ensemble) ?? true;
   const isLastStep = scene === null || stepIndex === scene.steps.length - 1;
+
+  // A step stays done although time goes on, and its condition may cease to hold. Otherwise the
+  // button could become inactive during a click, or before the reader has finished reading.
+  const lastDone = useRef<{ ensemble: LabEnsemble; stepIndex: number } | null>(null);
+  if (step?.until?.(ensemble) ?? true) lastDone.current = { ensemble, stepIndex };
+  const isStepDone =
+    lastDone.current?.ensemble === ensemble && lastDone.current.stepIndex === stepIndex;
 
   const advance = (): void => {
     const nextStep = scene?.steps[stepIndex + 1];

@@ -45,6 +45,10 @@ const allServe = (ensemble: LabEnsemble): boolean =>
 const hasTxn = (ensemble: LabEnsemble, id: number, state: TxnState): boolean =>
   ensemble.lastTxns(3).some((zxid) => ensemble.logs[id - 1]!.stateOf(zxid) === state);
 
+/** Whether the server's tree has this znode. */
+const hasNode = (ensemble: LabEnsemble, id: number, path: string): boolean =>
+  ensemble.servers[id - 1]?.server?.database.tree.get(path) !== undefined;
+
 /** A server id that a scene needs again in a later step. */
 const remembered = new WeakMap<LabEnsemble, number>();
 
@@ -186,7 +190,7 @@ export const SCENES: readonly Scene[] = [
           { do: "slowDisk", server: followerOf(ensemble), ms: 400 },
           { do: "type", line: "create /fast yes" },
         ],
-        until: (ensemble) => !ensemble.isBusy(),
+        until: (ensemble) => hasNode(ensemble, followerOf(ensemble), "/fast"),
       },
       {
         say:
