@@ -21,6 +21,7 @@ export interface FaultTarget {
   delayConnection(client: string, which: "current" | "next", byMs: number): void;
 }
 
+const QUORUM_PORT = 2888;
 const ELECTION_PORT = 3888;
 
 export const FAULT_KINDS = [
@@ -86,6 +87,17 @@ export const stallLink = (from: string, to: string, forMs: number): Fault => ({
   forMs,
   silences: (...ends) => ends.includes(from) && ends.includes(to),
   inject: ({ ensemble }) => ensemble.network.stall(from, to, forMs),
+});
+
+/** Holds up the requests and acks that a learner sends to its leader. Heartbeats and votes pass. */
+export const stallQuorumLink = (learner: string, leader: string, forMs: number): Fault => ({
+  kind: "Stall",
+  detail: `what ${learner} sends to the quorum port of ${leader}, for ${forMs} ms`,
+  forMs,
+  silences: (...ends) => ends.includes(learner) && ends.includes(leader),
+  inject({ ensemble: { network, clock } }) {
+    clock.after(forMs, network.path(learner, leader, QUORUM_PORT).forth.disturb({ hold: true }));
+  },
 });
 
 /** Holds up the heartbeats and votes between two servers. The link for txns works. */

@@ -71,6 +71,7 @@ const CALLS = {
   "demote s1 and s2": listAs("observer", 1, 2),
   "demote s2 and s3": listAs("observer", 2, 3),
   "promote s1": listAs("participant", 1),
+  "promote s4": listAs("participant", 4),
 } as const satisfies Record<string, RawRequest>;
 
 /** The watch that a call sets, by the first word of its name. */

@@ -16,6 +16,7 @@ import {
   stallDisk,
   stallElectionLink,
   stallLink,
+  stallQuorumLink,
   stop,
   transfer,
 } from "./faults.ts";
@@ -289,9 +290,11 @@ const TRANSFER: ServersBounds = {
   goals: ["s1 leads", "SNAP"],
 };
 
+const RECONFIGS = "reconfigEnabled=true\nskipACL=yes\nstandaloneEnabled=false";
+
 const reconfig = (name: string, calls: ServersBounds["B"]["calls"]): ServersBounds => ({
   name,
-  config: "reconfigEnabled=true\nskipACL=yes\nstandaloneEnabled=false",
+  config: RECONFIGS,
   A: { at: 1, calls: [["set /a"], ["set /a"], ["set /a"]] },
   B: { at: 2, calls },
   stages: [
@@ -485,6 +488,38 @@ const LOCAL_AT_OBSERVER: ServersBounds = {
     ...atOnce(stallLink("s4", "s2", 2100)),
   ],
   goals: ["a local session is resumed", "the observer changes its master"],
+};
+
+/** The reads delay the first write until the other client's reconfig has been proposed. */
+const LATE_WRITES = [["get /a"], ["get /a"], ...TWO_WRITES, ...TWO_WRITES] as const;
+
+/** B's write waits at the last master, while B's server becomes a voter and follows the leader. */
+const LOCAL_AND_PROMOTION: ServersBounds = {
+  name: "local session and promotion",
+  config: `${LOCAL_SESSIONS}\n${RECONFIGS}`,
+  observer: "at s1",
+  A: { at: 2, calls: [["promote s4"]] },
+  B: { at: 4, next: [4, 4], calls: LATE_WRITES },
+  stages: [{ withinMs: BUSY_MS, faults: [stallQuorumLink("s1", "s3", SHORT_MS)] }],
+  goals: ["a reconfig is committed"],
+};
+
+/** B's write is on its way to the leader, while B's server becomes an observer of a follower. */
+const LOCAL_AND_DEMOTION: ServersBounds = {
+  ...LOCAL_AND_PROMOTION,
+  name: "local session and demotion",
+  A: { at: 2, calls: [["demote s1"]] },
+  B: { at: 1, next: [1, 1], calls: LATE_WRITES },
+};
+
+/** The same, but B's server finds its master only after it has disconnected its clients. */
+const LOCAL_AND_SLOW_DEMOTION: ServersBounds = {
+  ...LOCAL_AND_DEMOTION,
+  name: "local session and slow demotion",
+  stages: [
+    ...atOnce(stallQuorumLink("s1", "s3", 3500)),
+    { withinMs: BUSY_MS, faults: [stallLink("s2", "s1", 2200)] },
+  ],
 };
 
 /**
@@ -690,6 +725,9 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   NEW_MASTER,
   LOCAL,
   LOCAL_AT_OBSERVER,
+  LOCAL_AND_PROMOTION,
+  LOCAL_AND_DEMOTION,
+  LOCAL_AND_SLOW_DEMOTION,
   LOCAL_AT_MASTER,
   LATE_LOCAL,
   UPGRADE,

@@ -685,6 +685,8 @@ export class ClientService {
 
   /** Directs everything to a new role, including what has waited for one. */
   #serve(role: Upstream, newEpoch: boolean): void {
+    const wasObserver = this.#localSessions?.isAtObserver ?? false;
+
     // A server without a leader can have only local sessions, whatever its settings say.
     this.#localSessions =
       this.#configuredLocalSessions ??
@@ -700,10 +702,13 @@ export class ClientService {
     this.leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
 
-    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch it
-    // may still arrive, and its local session has no move that would make the leader refuse it.
+    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch, the
+    // leader has closed a follower's old link before it admitted the new one. But it knows nothing
+    // of an observer's link to a master, so the orphan may still arrive if the last role or this
+    // one is an observer's. A reconfig can make the two differ.
     const { orphans } = this.#requests;
-    if (!newEpoch) this.#localSessions?.lostWritesOf(orphans.keys());
+    const orphansMayArrive = !newEpoch && (wasObserver || role.mode === "observer");
+    if (orphansMayArrive) this.#localSessions?.lostWritesOf(orphans.keys());
     orphans.clear();
     this.#requests.scheduler.limits.releaseOrphans();
 
@@ -715,7 +720,8 @@ export class ClientService {
     this.leases.serve(null);
     this.#openings.suspend();
 
-    // Dropping the connections has made orphans of their submitted writes.
+    // Dropping the connections has made orphans of their submitted writes. They are forgotten now,
+    // before the next role can show whether they may still arrive.
     this.#localSessions?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }

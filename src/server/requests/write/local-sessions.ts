@@ -80,6 +80,11 @@ export class LocalSessions implements Upstream {
     return this.#role.isBehind;
   }
 
+  /** Whether the role that has started last is that of an observer. It may have ended since. */
+  get isAtObserver(): boolean {
+    return this.#upstream?.mode === "observer";
+  }
+
   /** Number of local sessions. */
   get size(): number {
     return this.#tracker.size;
@@ -199,14 +204,11 @@ export class LocalSessions implements Upstream {
   }
 
   /**
-   * These sessions have unanswered writes from connections that have ended. If this server is an
-   * observer, the follower from which it learned may still pass those writes on, at any time. The
-   * leader cannot refuse them, because no txn records the new connection of a local session. So the
+   * These sessions have unanswered writes that may still reach the leader, at any time. The leader
+   * cannot refuse them, because no txn records the new connection of a local session. So the
    * sessions end.
    */
   lostWritesOf(sessionIds: Iterable<SessionId>): void {
-    if (this.#upstream?.mode !== "observer") return;
-
     for (const id of sessionIds) this.#tracker.forget(id);
   }
 
