@@ -540,6 +540,9 @@ describe("a tree that differs", () => {
 
       await commitTxn();
       await ensemble.run(BEAT_MS);
+
+      // Some monitoring scripts send `srst` after each reading.
+      victim.server!.counters.reset();
     }
 
     corrupt(victim, paths[3]!);

@@ -156,12 +156,14 @@ export class ServerCounters {
   }
 
   /**
-   * Resets the counters, for the command `srst` (ZooKeeper's StatResetCommand). Uptime and
-   * outstanding requests are kept.
+   * Resets the counters, for the command `srst` (ZooKeeper's StatResetCommand). It keeps the
+   * uptime, and the counters on which the server acts: it limits its outstanding requests and its
+   * repairs, and the AdminServer's command `snapshot` waits for a snapshot to be counted.
    */
   reset(): void {
-    const { startedAtMs, outstanding } = this;
-    Object.assign(this, new ServerCounters(startedAtMs), { outstanding });
+    const { startedAtMs, outstanding, repairs, snapshotMs, snapshotsFailed } = this;
+    const kept = { outstanding, repairs, snapshotMs, snapshotsFailed };
+    Object.assign(this, new ServerCounters(startedAtMs), kept);
   }
 
   /**
