@@ -702,10 +702,10 @@ export class ClientService {
     this.leases.serve(upstream);
     this.#requests.open(upstream, newEpoch);
 
-    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch, the
-    // leader has closed a follower's old link before it admitted the new one. But it knows nothing
-    // of an observer's link to a master, so the orphan may still arrive if the last role or this
-    // one is an observer's. A reconfig can make the two differ.
+    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch, it
+    // cannot arrive later if this server was a follower and still is, because the leader has closed
+    // the old link. But if it was an observer, its last master may still pass the orphan on. And if
+    // it has become one, it may have connected to a master, so the leader still reads the old link.
     const { orphans } = this.#requests;
     const orphansMayArrive = !newEpoch && (wasObserver || role.mode === "observer");
     if (orphansMayArrive) this.#localSessions?.lostWritesOf(orphans.keys());
@@ -720,8 +720,8 @@ export class ClientService {
     this.leases.serve(null);
     this.#openings.suspend();
 
-    // Dropping the connections has made orphans of their submitted writes. They are forgotten now,
-    // before the next role can show whether they may still arrive.
+    // Dropping the connections has made orphans of their submitted writes. The orphans are
+    // forgotten here, so their local sessions must end.
     this.#localSessions?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }

@@ -204,9 +204,9 @@ export class LocalSessions implements Upstream {
   }
 
   /**
-   * These sessions have unanswered writes that may still reach the leader, at any time. The leader
-   * cannot refuse them, because no txn records the new connection of a local session. So the
-   * sessions end.
+   * Ends these sessions, because this server cannot rule out that one of their unanswered writes
+   * still reaches the leader. The leader could not refuse that write, because no txn records the
+   * new connection of a local session.
    */
   lostWritesOf(sessionIds: Iterable<SessionId>): void {
     for (const id of sessionIds) this.#tracker.forget(id);
