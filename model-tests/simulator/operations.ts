@@ -743,7 +743,13 @@ export const EXACT_FAULTS = {
     const { cluster, server } = context;
     if (!(await cluster.untilOrTimeout(() => cluster.isWhole, WITHIN_MS))) return;
 
+    // A stall that follows another one at once is the same to the server, which reports it once.
     const { logMessages, server: process } = server.process;
+    const lastIndexOf = (code: string) =>
+      logMessages.findLastIndex(({ data }) => data?.["code"] === code);
+    const hasRecovered = () => lastIndexOf("DISK_STALLED") <= lastIndexOf("DISK_ANSWERED");
+    if (!hasRecovered()) await cluster.untilOrTimeout(hasRecovered, WITHIN_MS, 50);
+
     const earlier = logMessages.length;
     const isReported = () =>
       logMessages.slice(earlier).some(({ data }) => data?.["code"] === "DISK_STALLED");
