@@ -565,6 +565,24 @@ const UPGRADE: ServersBounds = {
   goals: ["a local session is upgraded", "SNAP"],
 };
 
+/**
+ * The leader holds the upgrade of B's session back for a transfer. s1 joins it again meanwhile, and
+ * takes the session for local. Then s1 loses its link again, and gets the upgrade in a snapshot.
+ */
+const HELD_UPGRADE: ServersBounds = {
+  ...UPGRADE,
+  name: "held upgrade",
+  A: { at: 3, calls: [["set /a"], ["set /a", "set /a", "set /a"]] },
+  B: { at: 1, next: [1, 1, 1, 1], calls: [["get /a"], ["take /b"], ["get /a"], ["take /b"]] },
+  stages: [
+    ...atOnce(stallDisk(2, 1200)),
+    { fromMs: 1, withinMs: 1, faults: [transfer(2)] },
+    { fromMs: 2, withinMs: 3, faults: [reset("s1", "s3")] },
+    { fromMs: 12, withinMs: BUSY_MS, faults: [stallLink("s3", "s1", 1400)] },
+    ...atOnce(reset("s1", "s3")),
+  ],
+};
+
 // ---- read-only mode
 
 const READ_ONLY_MODE = "readonlymode.enabled=true";
@@ -731,6 +749,7 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   LOCAL_AT_MASTER,
   LATE_LOCAL,
   UPGRADE,
+  HELD_UPGRADE,
   READ_ONLY,
   READ_ONLY_MINORITY,
   SAME_XID,
