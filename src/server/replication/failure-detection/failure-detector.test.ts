@@ -25,3 +25,25 @@ test("a server is silent after five beats, however late its heartbeats were befo
 test("a server that beats more slowly gets five of its own beats", () => {
   expect(limitAfter([1], 400)).toBe(20);
 });
+
+/** Whether a server is unsteady after a silence of 20 beats, in which its connection has ended. */
+function isUnsteadyAfterSilence(...disconnectedAt: readonly number[]): boolean {
+  const detector = new FailureDetector(100, 10_000);
+  for (let beat = 0; beat < 20; beat++) {
+    if (disconnectedAt.includes(beat)) detector.disconnected();
+    detector.beat();
+  }
+  detector.received({ beatMs: 100 } as Heartbeat);
+  return detector.isUnsteady;
+}
+
+test("a server that has paused is unsteady, also if its connection was replaced meanwhile", () => {
+  expect(isUnsteadyAfterSilence()).toBe(true);
+  expect(isUnsteadyAfterSilence(6)).toBe(true);
+  expect(isUnsteadyAfterSilence(6, 19)).toBe(true);
+});
+
+test("a server that was restarted is not unsteady, however many attempts to connect failed", () => {
+  expect(isUnsteadyAfterSilence(0)).toBe(false);
+  expect(isUnsteadyAfterSilence(0, 6, 11)).toBe(false);
+});

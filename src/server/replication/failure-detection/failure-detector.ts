@@ -26,7 +26,8 @@ export class FailureDetector {
   /** The interval of the peer's heartbeats, which may be configured differently. */
   #peersBeatMs = 0;
 
-  #isConnected = true;
+  /** Whether the connection has ended before the peer was overdue, as when its process ends. */
+  #hasLeft = false;
 
   constructor(beatMs: number, syncLimitMs: number) {
     this.#syncLimitBeats = syncLimitMs / beatMs;
@@ -45,12 +46,12 @@ export class FailureDetector {
 
   /** Whether the peer is overdue, or has sent nothing since its connection ended. */
   get isSilent(): boolean {
-    return !this.#isConnected || this.isOverdue;
+    return this.#hasLeft || this.isOverdue;
   }
 
   /**
    * Whether the peer has only just come back from a silence. This lasts twice as long as the
-   * silence did, and at most syncLimit.
+   * silence did, and at most syncLimit. A peer that was only restarted is not unsteady.
    */
   get isUnsteady(): boolean {
     return this.#unsteadyBeats > 0;
@@ -77,7 +78,7 @@ export class FailureDetector {
 
   /** The peer has sent a heartbeat, or (null) another message. */
   received(heartbeat: Heartbeat | null): void {
-    if (this.isOverdue && this.#isConnected) {
+    if (this.isOverdue && !this.#hasLeft) {
       const unsteadyBeats = Math.min(2 * this.quietBeats, this.#syncLimitBeats);
       this.#unsteadyBeats = Math.max(this.#unsteadyBeats, unsteadyBeats);
     }
@@ -88,12 +89,14 @@ export class FailureDetector {
     }
 
     this.quietBeats = 0;
-    this.#isConnected = true;
+    this.#hasLeft = false;
   }
 
   /** The connection has ended. The last heartbeat may be from a process that no longer runs. */
   disconnected(): void {
-    this.#isConnected = false;
+    // The connection to an overdue peer is replaced by a new one. So its end does not explain the
+    // silence, and the peer must still be unsteady when it comes back.
+    if (!this.isOverdue) this.#hasLeft = true;
     this.latest = null;
   }
 
