@@ -156,9 +156,9 @@ export class ServerCounters {
   }
 
   /**
-   * Resets the counters, for the command `srst` (ZooKeeper's StatResetCommand). It keeps the
-   * uptime, and the counters on which the server acts: it limits its outstanding requests and its
-   * repairs, and the AdminServer's command `snapshot` waits for a snapshot to be counted.
+   * Resets the counters, for the command `srst` (ZooKeeper's StatResetCommand). The uptime is
+   * kept, and so are the counters on which the server acts. The server limits its outstanding
+   * requests and its repairs, and the command `snapshot` waits for a snapshot to be counted.
    */
   reset(): void {
     const { startedAtMs, outstanding, repairs, snapshotMs, snapshotsFailed } = this;

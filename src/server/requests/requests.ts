@@ -630,6 +630,8 @@ export class Requests implements Executor {
     const isWrite = kindOf(op) === RequestKind.write;
     const latencyMs = this.#options.counters.countReply(op, isWrite, size, receivedMs, nowMs);
 
+    connection.lastReplyMs = nowMs;
+    connection.lastReplyOp = op;
     connection.counters.sent++;
     connection.counters.countReply(op, xid, zxid, nowMs, latencyMs);
     connection.endMessage();

@@ -104,6 +104,13 @@ export class ClientConnection {
   /** Monotonic time in ms at which the client last sent something or accepted output. */
   lastActiveMs: number;
 
+  /**
+   * Monotonic time in ms of the last reply, and the OpCode of its request. `counters` shows the
+   * same to operators, but the server must not act on those, because `crst` resets them.
+   */
+  lastReplyMs = 0;
+  lastReplyOp = 0;
+
   /** How long the client was silent before its latest requests. A stopping server plans by it. */
   previousSilenceMs = 0;
 

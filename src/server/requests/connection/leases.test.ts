@@ -235,15 +235,22 @@ describe("a client without ephemeral nodes", () => {
     expect(client.closed).toBe(true);
   });
 
-  test("is sent away if its write has had no answer for half of its timeout", () => {
-    const { server, client, wait } = unconfirmed();
-    server.immediate = false;
-    client.ask(...setData("/", "x"));
-    wait(2900);
-    expect(client.closed).toBe(false);
-    wait(200);
-    expect(client.closed).toBe(true);
-  });
+  test.for(["without", "despite"])(
+    "is sent away if its write has had no answer for half of its timeout, %s crst",
+    (crst) => {
+      const { server, client, wait } = unconfirmed();
+      server.immediate = false;
+      client.ask(...setData("/", "x"));
+      if (crst === "despite") {
+        for (const { counters } of server.service.connections()) counters.reset();
+      }
+
+      wait(2900);
+      expect(client.closed).toBe(false);
+      wait(200);
+      expect(client.closed).toBe(true);
+    },
+  );
 
   test("needs a lease while its move is not applied, since it may own a node by then", () => {
     const { server, client, wait, confirm } = follower("nothing");

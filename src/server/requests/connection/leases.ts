@@ -190,13 +190,13 @@ export class Leases {
 
   /** Whether the client's output must wait for a new lease. */
   holdsOutput(connection: ClientConnection, nowMs: number): boolean {
-    const { lease, counters, unflushedBytes } = connection;
+    const { lease, lastReplyOp, unflushedBytes } = connection;
     lease.withholdsOutput = !this.isFresh(connection, nowMs) && this.#needsLease(connection);
     if (!lease.withholdsOutput) return false;
 
     // Only the answer to a ping can wait. But a report helps only a client that has been heard
     // since the last one.
-    const isOnlyPing = counters.lastOp === OpCode.ping && unflushedBytes <= PING_ANSWER_BYTES;
+    const isOnlyPing = lastReplyOp === OpCode.ping && unflushedBytes <= PING_ANSWER_BYTES;
     this.#isReportUrgent ||= lease.isListed && !isOnlyPing;
     return true;
   }
@@ -388,7 +388,7 @@ export class Leases {
    * that waits for a new session has nothing to lose, and stays as long as a reader.
    */
   #deadlineOf(connection: ClientConnection, nowMs: number): number {
-    const { state, timeoutMs, lease, queue, counters, handshake } = connection;
+    const { state, timeoutMs, lease, queue, lastReplyMs, handshake } = connection;
     const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
     if (awaitsSession[state] && !handshake.createsSession) return leaderOverdueMs;
 
@@ -397,7 +397,7 @@ export class Leases {
 
     // A client whose write is stuck gets no answers, so it is better off at another server too.
     if (queue.length > 0) {
-      const waitedLongMs = counters.lastResponseMs + timeoutMs * SEND_AWAY_FROM;
+      const waitedLongMs = lastReplyMs + timeoutMs * SEND_AWAY_FROM;
       return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
     }
 

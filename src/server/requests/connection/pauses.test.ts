@@ -10,7 +10,7 @@ function client() {
   const connection = {
     lastActiveMs: 0,
     previousSilenceMs: 0,
-    counters: { lastResponseMs: 0 },
+    lastReplyMs: 0,
     queue: { length: 0 },
     account: { deferred: null },
     decoder: { pendingBytes: 0, awaitedFrameBytes: 0 },
@@ -25,10 +25,10 @@ function client() {
     asks(atMs: number, { answeredMs }: { answeredMs: number }): void {
       connection.lastActiveMs = atMs;
       isPausing(atMs);
-      connection.counters.lastResponseMs = answeredMs;
+      connection.lastReplyMs = answeredMs;
     },
     firstPauseMs(): number | undefined {
-      const fromMs = connection.counters.lastResponseMs;
+      const fromMs = connection.lastReplyMs;
       return Array.from({ length: 1000 }, (_, index) => fromMs + index).find(isPausing);
     },
   };

@@ -42,7 +42,7 @@ export class Pauses {
     const { lastRequestMs, intervalMs } = this.#observe(connection);
     if (hasRequestUnderWay(connection)) return false;
 
-    const silentMs = nowMs - Math.max(connection.lastActiveMs, connection.counters.lastResponseMs);
+    const silentMs = nowMs - Math.max(connection.lastActiveMs, connection.lastReplyMs);
     const sinceRequestMs = nowMs - lastRequestMs;
 
     // The client has sent nothing since the stop began. If it sends that rarely, almost any moment
