@@ -566,8 +566,9 @@ const UPGRADE: ServersBounds = {
 };
 
 /**
- * The leader holds the upgrade of B's session back for a transfer. s1 joins it again meanwhile, and
- * takes the session for local. Then s1 loses its link again, and gets the upgrade in a snapshot.
+ * A transfer of the leadership waits for the stalled disk of s2, so the leader holds the upgrade of
+ * B's session back. Meanwhile s1 reconnects to the leader, and treats the session as local again.
+ * Then s1 loses its link a second time, and gets the upgrade in a snapshot.
  */
 const HELD_UPGRADE: ServersBounds = {
   ...UPGRADE,

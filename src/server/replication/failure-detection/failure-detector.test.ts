@@ -43,7 +43,7 @@ test("a server that has paused is unsteady, also if its connection was replaced 
   expect(isUnsteadyAfterSilence(6, 19)).toBe(true);
 });
 
-test("a server that was restarted is not unsteady, however many attempts to connect failed", () => {
+test("a server whose connection ended at once is not unsteady, even if attempts to connect fail", () => {
   expect(isUnsteadyAfterSilence(0)).toBe(false);
   expect(isUnsteadyAfterSilence(0, 6, 11)).toBe(false);
 });

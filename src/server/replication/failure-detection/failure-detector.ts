@@ -27,7 +27,7 @@ export class FailureDetector {
   #peersBeatMs = 0;
 
   /** Whether the connection has ended before the peer was overdue, as when its process ends. */
-  #hasLeft = false;
+  #seemsDown = false;
 
   constructor(beatMs: number, syncLimitMs: number) {
     this.#syncLimitBeats = syncLimitMs / beatMs;
@@ -46,12 +46,13 @@ export class FailureDetector {
 
   /** Whether the peer is overdue, or has sent nothing since its connection ended. */
   get isSilent(): boolean {
-    return this.#hasLeft || this.isOverdue;
+    return this.#seemsDown || this.isOverdue;
   }
 
   /**
    * Whether the peer has only just come back from a silence. This lasts twice as long as the
-   * silence did, and at most syncLimit. A peer that was only restarted is not unsteady.
+   * silence did, but at most syncLimit. The silence does not count if the connection had ended
+   * before the peer was overdue, as in an ordinary restart.
    */
   get isUnsteady(): boolean {
     return this.#unsteadyBeats > 0;
@@ -78,7 +79,7 @@ export class FailureDetector {
 
   /** The peer has sent a heartbeat, or (null) another message. */
   received(heartbeat: Heartbeat | null): void {
-    if (this.isOverdue && !this.#hasLeft) {
+    if (this.isOverdue && !this.#seemsDown) {
       const unsteadyBeats = Math.min(2 * this.quietBeats, this.#syncLimitBeats);
       this.#unsteadyBeats = Math.max(this.#unsteadyBeats, unsteadyBeats);
     }
@@ -89,14 +90,14 @@ export class FailureDetector {
     }
 
     this.quietBeats = 0;
-    this.#hasLeft = false;
+    this.#seemsDown = false;
   }
 
   /** The connection has ended. The last heartbeat may be from a process that no longer runs. */
   disconnected(): void {
-    // The connection to an overdue peer is replaced by a new one. So its end does not explain the
-    // silence, and the peer must still be unsteady when it comes back.
-    if (!this.isOverdue) this.#hasLeft = true;
+    // This server itself replaces the connection to an overdue peer. So the end of that connection
+    // does not show that the peer's process has ended, and the peer comes back unsteady.
+    if (!this.isOverdue) this.#seemsDown = true;
     this.latest = null;
   }
 
