@@ -53,24 +53,34 @@ export function chartActions<TEffect extends Named>(): ChartActions<TEffect> {
  * A transition that allows an event in this state, and has it handled without the interpreter. It
  * must be the only transition for its event; src/common/charts/hot-table.ts checks that.
  * @param handler the name of the function that handles the event
- * @param implemented the steps of the proved protocol (spec/proof) that the handler may take
  */
-export function hot<const Name extends HandlerName>(handler: Name, ...implemented: ActionName[]) {
-  return {
-    actions: { type: "hot", params: { handler } },
-    meta: implementing(...implemented),
-  } as const;
+export function hot<const Name extends HandlerName, const Guard extends string = never>(
+  handler: Name,
+  { checksGuard, implements: actions = [] }: HotOptions<Guard> = {},
+): HotTransition<Name, NoInfer<Guard>> {
+  const params = checksGuard === undefined ? { handler } : { handler, checks: checksGuard };
+  return { actions: { type: "hot", params }, meta: implementing(...actions) };
 }
 
-/**
- * A hot transition whose handler checks one of the chart's guards in the middle of its work, as an
- * action can with `check` in xstate's `enqueueActions`. The handler runs in any case, and the guard
- * decides how far it goes. The guard's facts are too many for the chart's context, so the handler
- * passes them as params. src/common/charts/checked-guard.ts takes the guard from the chart.
- */
-export function checking<Hot extends ReturnType<typeof hot>>(guard: string, transition: Hot): Hot {
-  const { actions } = transition;
-  return { ...transition, actions: { ...actions, params: { ...actions.params, checks: guard } } };
+interface HotOptions<Guard> {
+  /**
+   * One of the chart's guards, which the handler checks in the middle of its work, as an action can
+   * with `check` in xstate's `enqueueActions`. The handler runs in any case, and the guard decides
+   * how far it goes. The guard's facts are too many for the chart's context, so the handler passes
+   * them as params. src/common/charts/checked-guard.ts takes the guard from the chart.
+   */
+  readonly checksGuard?: Guard;
+
+  /** The steps of the proved protocol (spec/proof) that the handler may take. */
+  readonly implements?: readonly ActionName[];
+}
+
+interface HotTransition<Name, Guard> {
+  readonly actions: { readonly type: "hot"; readonly params: { readonly handler: Name } };
+  readonly meta: ReturnType<typeof implementing>;
+
+  /** Never set. Its type makes the compiler look for the checked guard among those of the chart. */
+  readonly guard?: Guard extends string ? { readonly type: Guard; readonly params: never } : never;
 }
 
 /** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */
@@ -81,7 +91,7 @@ export function isEffect(type: string): boolean {
 export interface HotParams {
   readonly handler: HandlerName;
 
-  /** The name of the guard that the handler checks; see `checking`. */
+  /** The name of the guard that the handler checks; see `HotOptions`. */
   readonly checks?: string;
 }
 

@@ -4,7 +4,7 @@
  * it always looks like them.
  */
 import { assign, setup } from "xstate";
-import { chartActions, checking, hot } from "../../spec/chart-actions.ts";
+import { chartActions, hot } from "../../spec/chart-actions.ts";
 import type { Sources } from "./chart-model.ts";
 
 type Effect = {
@@ -75,7 +75,7 @@ export const legendMachine = setup({
           description:
             "Hot events go to a core's handler while the state is active; the chart does not move.",
           on: {
-            REQUEST: checking("askedByHandler", hot("core.handler")),
+            REQUEST: hot("core.handler", { checksGuard: "askedByHandler" }),
             OTHER: {
               target: "waiting",
               actions: assign({ memory: 1 }),

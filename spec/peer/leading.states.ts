@@ -14,7 +14,7 @@
 
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
-import { checking, hot } from "../chart-actions.ts";
+import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
 import { type PeerEvent, peerSetup, treeDiffers, withServer } from "./setup.ts";
@@ -185,15 +185,21 @@ export const leading = peerSetup.createStateConfig({
       },
       on: {
         // These three count an ack, and then commit each txn for which the guard holds.
-        ACK: checking("quorumHasLogged", hot("leader.ack", "commit", "deliver")),
-        LOG_APPENDED: checking(
-          "quorumHasLogged",
-          hot("leader.appended", "ack", "commit", "deliver"),
-        ),
-        LEARNER_CAUGHT_UP: checking("quorumHasLogged", hot("leader.caughtUp", "commit", "deliver")),
+        ACK: hot("leader.ack", {
+          checksGuard: "quorumHasLogged",
+          implements: ["commit", "deliver"],
+        }),
+        LOG_APPENDED: hot("leader.appended", {
+          checksGuard: "quorumHasLogged",
+          implements: ["ack", "commit", "deliver"],
+        }),
+        LEARNER_CAUGHT_UP: hot("leader.caughtUp", {
+          checksGuard: "quorumHasLogged",
+          implements: ["commit", "deliver"],
+        }),
 
-        REQUEST: hot("leader.request", "propose"),
-        LEARNER_PING: hot("leader.ping", "touch"),
+        REQUEST: hot("leader.request", { implements: ["propose"] }),
+        LEARNER_PING: hot("leader.ping", { implements: ["touch"] }),
         LEARNER_REVALIDATE: hot("leader.revalidate"),
 
         TREE_DIFFERS: treeDiffers,

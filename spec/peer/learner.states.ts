@@ -371,9 +371,9 @@ function broadcast(kind: LearnerKind) {
     kind === "participant"
       ? ({
           PROPOSAL: hot("learner.proposal"),
-          COMMIT: hot("learner.commit", "deliver"),
+          COMMIT: hot("learner.commit", { implements: ["deliver"] }),
         } as const)
-      : ({ INFORM: hot("learner.inform", "deliver") } as const);
+      : ({ INFORM: hot("learner.inform", { implements: ["deliver"] }) } as const);
 
   return peerSetup.createStateConfig({
     description:
@@ -390,8 +390,8 @@ function broadcast(kind: LearnerKind) {
     exit: "learner.close",
     on: {
       ...receiveTxns,
-      LOG_APPENDED: hot("learner.appended", "ack"),
-      PING: hot("learner.ping", "follow"),
+      LOG_APPENDED: hot("learner.appended", { implements: ["ack"] }),
+      PING: hot("learner.ping", { implements: ["follow"] }),
       SYNC: hot("learner.sync"),
       REVALIDATE: hot("learner.revalidate"),
       TREE_DIFFERS: treeDiffers,

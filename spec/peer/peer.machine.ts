@@ -18,7 +18,7 @@
 
 import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
-import { checking, type HotIn, hot } from "../chart-actions.ts";
+import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
@@ -78,7 +78,7 @@ const rootState = peerSetup.createStateConfig({
       entry: "standalone.open",
       exit: "standalone.close",
       on: {
-        LOG_APPENDED: checking("quorumHasLogged", hot("standalone.appended")),
+        LOG_APPENDED: hot("standalone.appended", { checksGuard: "quorumHasLogged" }),
       },
     },
 

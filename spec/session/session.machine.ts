@@ -67,7 +67,7 @@ const rootState = sessionSetup.createStateConfig({
         "The client sends messages in time. Writes are accepted from the session's owner.",
       initial: "opening",
       on: {
-        TOUCHED: hot("session.touch", "touch"),
+        TOUCHED: hot("session.touch", { implements: ["touch"] }),
         WRITE: hot("session.write"),
         REATTACHED: {},
         MOVED: ".moved",

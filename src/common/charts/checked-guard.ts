@@ -1,5 +1,5 @@
 /**
- * Gives the handlers of hot events the guard that their chart names for them (`checking`, in
+ * Gives the handlers of hot events the guard that their chart names for them (`checksGuard`, in
  * spec/chart-actions.ts). The guard is looked up once, and is then a plain function call.
  */
 import type { AnyStateMachine } from "xstate";
