@@ -31,7 +31,7 @@ const PROJECTS = {
     "src/host/disk/{directory-lock,disk-append,durability,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",
     "src/host/tls/*.test.ts",
-    "test/{alerts,crowds,fuzz,matrix}/*.test.ts",
+    "test/{alerts,client-matrix,crowds,fuzz}/*.test.ts",
   ],
 
   /** The folders of the checks that run processes, a browser or other software. */
@@ -40,7 +40,7 @@ const PROJECTS = {
   /** The folders of the checks that need no other software and no web pages. */
   models: [
     "model-tests/{scenarios,storage}/*.test.ts",
-    "model-tests/conformance/parity/*.test.ts",
+    "model-tests/conformance/compiled-charts/*.test.ts",
     "model-tests/{availability,simulator/recipes}/*.test.ts",
     "scripts/{conventions,diagrams}/**/*.test.ts",
   ],

@@ -1,10 +1,10 @@
 /**
  * Every chart of the system. The diagrams (docs/charts), the parity tests
- * (model-tests/conformance/parity) and the shape rules use this list, so a chart that is missing
+ * (model-tests/conformance/compiled-charts) and the shape rules use this list, so a chart that is missing
  * here is neither drawn nor checked.
  *
  * After adding a chart, add sample data for its events to
- * model-tests/conformance/parity/samples.ts, and run `npm run diagrams`.
+ * model-tests/conformance/compiled-charts/samples.ts, and run `npm run diagrams`.
  */
 import type { AnyStateMachine } from "xstate";
 import { clientConnectionMachine } from "./connection/client-connection.machine.ts";

@@ -55,7 +55,7 @@ jobs:
       # Tests kill processes, and something has to reap their orphans. strace attaches to running
       # processes. A kubelet needs privileges, and its images cannot be unpacked on the container's
       # overlay file system. The nemesis full-disk needs privileges to mount a small disk.
-      options: --init --cap-add SYS_PTRACE ${{ (matrix.part == 'kubernetes' || matrix.part == 'tiers') && '--privileged --volume /tmp' || '' }}
+      options: --init --cap-add SYS_PTRACE ${{ (matrix.part == 'kubernetes' || matrix.part == 'fault-injection') && '--privileged --volume /tmp' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -67,7 +67,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/run --only ${{ matrix.part }} ${{ matrix.options }}
 
-  # The README's commands on a real Mac. The job `laptop` above only emulates one.
+  # The README's commands on a real Mac. The job `readme-on-macos` above only emulates one.
   macos:
     runs-on: macos-latest
     timeout-minutes: 45
@@ -79,7 +79,7 @@ jobs:
         with:
           node-version: 24
       - run: npm ci
-      - run: npm run check -- --shard 1/1 laptop
+      - run: npm run check -- --shard 1/1 readme-on-macos
 
   bench:
     if: github.event_name == 'pull_request'

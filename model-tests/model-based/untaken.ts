@@ -30,7 +30,7 @@ export const UNTAKEN: Readonly<Record<string, Readonly<Record<string, string>>>>
       "The state settling waits for the log and the epoch files, but not for a leader's " +
       "snapshot, which the recovery then cancels. The snapshot could end first only if an " +
       "unrelated write of an epoch file were under way. The harness does not arrange that; only " +
-      "the walks of the check `parity` take this transition, on the chart alone.",
+      "the walks of the check `compiled-charts` take this transition, on the chart alone.",
     "leading LEARNER_CAUGHT_UP#0":
       "A learner's handler passes this event on only if the leader is in the broadcast phase, " +
       "which has its own transition for it.",

@@ -3,8 +3,8 @@
  * docs/testing.md says what each one tries.
  */
 import { formatShard, type Shard, shardOf } from "../../harness/shard.ts";
-import { USES } from "../../test/laptop/uses.ts";
 import { SHAPES } from "../../test/large-trees/shapes.ts";
+import { USES } from "../../test/readme-on-macos/uses.ts";
 
 /** How much a run of `npm run check` asks of each check. */
 export interface Extent {
@@ -118,7 +118,7 @@ const SHORT_CROWDS = [
 ];
 
 /**
- * The quick run of `matrix` has the libraries that need no download. One of its deployments has
+ * The quick run of `client-matrix` has the libraries that need no download. One of its deployments has
  * all features, and the other has a separate port for TLS.
  */
 const SHORT_MATRIX = [
@@ -153,10 +153,10 @@ const MODELS: readonly Check[] = [
     program: "model-tests/model-based",
   },
   {
-    name: "parity",
+    name: "compiled-charts",
     shows: "the compiled tables agree with xstate's interpreter",
     seconds: 70,
-    tests: { folder: "model-tests/conformance/parity" },
+    tests: { folder: "model-tests/conformance/compiled-charts" },
   },
   {
     name: "simulator",
@@ -220,10 +220,10 @@ const MODELS: readonly Check[] = [
 /** The checks that run real processes. Most of them need other software too. */
 const SYSTEMS: readonly Check[] = [
   {
-    name: "tiers",
+    name: "fault-injection",
     shows: "the README's fault run is valid; nightly also the tier standard, and each nemesis",
     seconds: 130,
-    program: "test/tiers",
+    program: "test/fault-injection",
     args: ({ seed, isNightly }) => [
       ...(isNightly ? ["smoke", "power-loss", "standard", "nightly"] : ["smoke"]),
       ...(seed === undefined ? [] : [`--seed=${seed}`]),
@@ -231,10 +231,10 @@ const SYSTEMS: readonly Check[] = [
     runsAlone: true,
   },
   {
-    name: "laptop",
+    name: "readme-on-macos",
     shows: "the README's commands work in a download, on a Mac or an emulated one",
     seconds: 100,
-    program: "test/laptop",
+    program: "test/readme-on-macos",
     args: ({ shard }) => shardOf(Object.keys(USES), shard),
     runsAlone: true,
   },
@@ -251,10 +251,10 @@ const SYSTEMS: readonly Check[] = [
     ],
   },
   {
-    name: "fault-runs",
+    name: "fault-tools",
     shows: "fault runs work on other systems too, and find known bugs",
     seconds: 360,
-    tests: { folder: "test/fault-runs" },
+    tests: { folder: "test/fault-tools" },
     inTurns: ["own-system", "programs", "zab"],
   },
   {
@@ -290,10 +290,10 @@ const SYSTEMS: readonly Check[] = [
     tests: { folder: "test/clients" },
   },
   {
-    name: "matrix",
+    name: "client-matrix",
     shows: "client libraries are answered rightly and in time, with each pair of features",
     seconds: 30,
-    program: "test/matrix",
+    program: "test/client-matrix",
     args: ({ isNightly }) => (isNightly ? [] : SHORT_MATRIX),
     runsAlone: true,
   },
@@ -375,10 +375,10 @@ const SYSTEMS: readonly Check[] = [
     inTurns: ["tutorial", "files"],
   },
   {
-    name: "consumers",
+    name: "user-projects",
     shows: "the guide's examples run as printed, and other people's npm packages work with ours",
     seconds: 340,
-    tests: { folder: "test/consumers" },
+    tests: { folder: "test/user-projects" },
   },
   {
     name: "deployments",

@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { fixtures } from "../../model-tests/conformance/parity/fixtures.ts";
+import { fixtures } from "../../model-tests/conformance/compiled-charts/fixtures.ts";
 import { isWithin, nameOf } from "../../src/web/viewer/chart-data.ts";
 import { drawnChart } from "./chart-model.ts";
 import { NO_COVERAGE } from "./coverage.ts";

@@ -1,6 +1,6 @@
 /**
  * Compiles the examples of docs/guide against the sources, and types the commands of the page for
- * operators. The check `consumers` runs the examples, in the install that the guide describes.
+ * operators. The check `user-projects` runs the examples, in the install that the guide describes.
  */
 import {
   copyFileSync,

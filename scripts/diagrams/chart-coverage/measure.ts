@@ -6,7 +6,7 @@
  * - path: generated tests, replayed on real objects (model-tests/model-based);
  * - model: the model checker, within small bounds (the same counts as `npm run check -- models NAME
  *   --coverage FILE`);
- * - walk: random walks of the charts alone (model-tests/conformance/parity), with payloads that did
+ * - walk: random walks of the charts alone (model-tests/conformance/compiled-charts), with payloads that did
  *   not occur in a run.
  */
 
@@ -17,8 +17,8 @@ import { ReplayCoverage } from "../../../linearizability/traces/chart-replay.ts"
 import { checkTraces } from "../../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../../linearizability/traces/recorder.ts";
 import { formatViolation } from "../../../linearizability/traces/violation.ts";
-import { chartSamples } from "../../../model-tests/conformance/parity/samples.ts";
-import { RUNS, STEPS, walks } from "../../../model-tests/conformance/parity/walk.ts";
+import { chartSamples } from "../../../model-tests/conformance/compiled-charts/samples.ts";
+import { RUNS, STEPS, walks } from "../../../model-tests/conformance/compiled-charts/walk.ts";
 import { CHARTS_UNDER_TEST } from "../../../model-tests/model-based/charts-under-test.ts";
 import { cover } from "../../../model-tests/model-based/cover.ts";
 import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";

@@ -5,7 +5,7 @@
  * This is equivalent to xstate's public `transition()`, but avoids the temporary actor that
  * `transition()` creates on every call (10–26 µs): one inert actor scope serves all charts. That
  * depends on xstate's internals. Therefore xstate's version is pinned, and
- * model-tests/conformance/parity compares both functions on every chart.
+ * model-tests/conformance/compiled-charts compares both functions on every chart.
  */
 import {
   type AnyActorScope,

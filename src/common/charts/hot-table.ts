@@ -8,7 +8,7 @@
  * the handler by event. A request then costs one property read.
  *
  * `compileHotTable` rejects charts that violate the rules for hot transitions, and
- * model-tests/conformance/parity checks that table and interpreter agree.
+ * model-tests/conformance/compiled-charts checks that table and interpreter agree.
  */
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode } from "xstate";
 import type { HotParams } from "../../../spec/chart-actions.ts";

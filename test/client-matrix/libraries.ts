@@ -128,5 +128,5 @@ async function fetchClient(language: string): Promise<string> {
 }
 
 function sourceOf(file: string): string {
-  return inCheckout(`test/matrix/conversations/${file}`);
+  return inCheckout(`test/client-matrix/conversations/${file}`);
 }

@@ -1,5 +1,5 @@
 /**
- * `npm run check -- matrix`: checks that real client libraries work, and are answered in time, with
+ * `npm run check -- client-matrix`: checks that real client libraries work, and are answered in time, with
  * each pair of the features that a deployment can switch on. README.md describes the parts.
  */
 
@@ -18,7 +18,7 @@ import { PAGE, publish } from "./publish.ts";
 import { type DeploymentRun, runDeployment } from "./run-deployment.ts";
 import { writeSecrets } from "./servers.ts";
 
-const COMMAND = "npm run check -- matrix";
+const COMMAND = "npm run check -- client-matrix";
 const PASSED = "ok";
 const APACHE_IS_MISSING = "Apache ZooKeeper is missing: export ZOOKEEPER_HOME=$(.ci/fetch-apache)";
 

@@ -1,5 +1,5 @@
 /**
- * `npm run check -- laptop`: the commands of the README, as a developer with a Mac would run them:
+ * `npm run check -- readme-on-macos`: the commands of the README, as a developer with a Mac would run them:
  * in a download without .git, and as an ordinary user. On Linux, the Mac is emulated
  * (as-on-a-mac.ts). The developer's settings are not ours either: a German locale, a time zone far
  * from UTC, and a git that checks out text with CRLF.
@@ -33,7 +33,7 @@ const NOBODY = 65_534;
 const TIMEOUT_MS = 20 * 60_000;
 
 const command = commandLine(
-  "npm run check -- laptop",
+  "npm run check -- readme-on-macos",
   `Runs the commands of the README in a copy without .git, as an ordinary user. On Linux it emulates
   a Mac: no /proc, only 127.0.0.1, slow syncs, and a temporary folder behind a symbolic link.
   The locale is German, and the files are checked out with core.autocrlf=true.`,
@@ -56,7 +56,7 @@ async function prepare(home: string) {
   }
 
   const emulation = join(home, "as-on-a-mac.mjs");
-  cpSync(inCheckout("build/test/laptop/as-on-a-mac.js"), emulation);
+  cpSync(inCheckout("build/test/readme-on-macos/as-on-a-mac.js"), emulation);
 
   // `npm run docs` installs packages, so it needs this machine's way to the registry.
   const network = Object.entries(process.env).filter(([name]) => /_proxy$|_CA_CERTS$/i.test(name));

@@ -1,5 +1,5 @@
 /**
- * `npm run check -- tiers`: runs the project's main job, a fault run and its check, with the very
+ * `npm run check -- fault-injection`: runs the project's main job, a fault run and its check, with the very
  * line that the README prints.
  */
 import { readFileSync } from "node:fs";
@@ -18,7 +18,7 @@ const JOBS = {
 type Job = keyof typeof JOBS;
 
 const command = commandLine(
-  "npm run check -- tiers",
+  "npm run check -- fault-injection",
   `Runs the README's command, npm run faults && npm run check:linearizability, in a shell. The job
   smoke is that command as is (two minutes). In power-loss, the servers lose what they have not
   synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The job

@@ -1,6 +1,6 @@
 /**
  * The packed packages in a project with other people's tools, which are installed from the
- * registry. Run by `npm run check -- consumers`.
+ * registry. Run by `npm run check -- user-projects`.
  */
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -24,7 +24,7 @@ const TOOLS = {
   "zookeeper-watcher": "1.0.2",
 };
 
-const place = mkdtempSync(join(tmpdir(), "zoetrope-consumers-"));
+const place = mkdtempSync(join(tmpdir(), "zoetrope-projects-"));
 const project = join(place, "project");
 const { version } = JSON.parse(readFileSync(inCheckout("package.json"), "utf8"));
 const tarball = (name: string): string => join(place, `${name}-${version}.tgz`);

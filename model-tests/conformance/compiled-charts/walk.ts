@@ -11,7 +11,7 @@ import type { ChartSamples } from "./samples.ts";
 
 /**
  * A failing run prints its seed and can be repeated: `TEST_SEED=… npx vitest run
- * model-tests/conformance/parity`.
+ * model-tests/conformance/compiled-charts`.
  */
 const SEED = Number(process.env["TEST_SEED"] ?? 8421);
 
