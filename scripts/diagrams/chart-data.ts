@@ -62,6 +62,7 @@ export function serializeChart(
     }),
   );
 
+  const coverage = coverageOf(data, machine);
   const transitions = nodes.flatMap((node) =>
     drawnTransitions(node, sources).map(
       ({ key, target, trigger, guard, configKeys, index, ...drawn }) =>
@@ -80,7 +81,7 @@ export function serializeChart(
           implements: listed(drawn.implemented),
           description: drawn.description || undefined,
           place: places.transition(id, pathOf(node), configKeys, index),
-          takenBy: coverageOf(data, id).taken(key),
+          takenBy: coverage.taken(key),
           untaken: data.unfired[id]?.[key],
           whyNoModelBasedTest: UNTAKEN[id]?.[key],
         }),
@@ -91,7 +92,13 @@ export function serializeChart(
     name,
     places.guard(id, name),
   ]);
-  return { id, states, transitions, guards: Object.fromEntries(guards) };
+  return {
+    id,
+    states,
+    transitions,
+    guards: Object.fromEntries(guards),
+    hasStaleCoverage: coverage.isStale,
+  };
 }
 
 /** Describes the actions of the proved protocol (spec/proof), which transitions can implement. */

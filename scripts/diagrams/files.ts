@@ -102,9 +102,13 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   for (const view of VIEWS) {
     const { name, chart } = view;
     const figure = figureOfView(view, { isOverview: false });
-    const detail = await place(figure, coverageOf(data, chart.machine.id));
+    const coverage = coverageOf(data, chart.machine);
+    const detail = await place(figure, coverage);
     details.set(name, detail);
-    files.set(`${name}.detail.svg`, detailSvg(detail, name, name));
+    files.set(
+      `${name}.detail.svg`,
+      detailSvg(detail, name, { view: name, hasStaleCoverage: coverage.isStale }),
+    );
   }
 
   const legend = await place(drawnChart(legendMachine, legendSources), NO_COVERAGE);

@@ -11,15 +11,9 @@ const command = commandLine(
   "npm run diagrams --",
   "Draws every chart of spec/charts.ts: " +
     "the pictures into docs/charts, and with them the viewer and the exports into build/charts.",
-).option(
-  "--coverage",
-  "first measure again which transitions are taken by searches, simulated runs and random walks, " +
-    "which the pictures show; this takes some minutes",
 );
 
-await runTool(command, async ({ coverage }) => {
-  if (coverage) await (await import("./chart-coverage/record.ts")).recordCoverage();
-
+await runTool(command, async () => {
   console.log("Drawing the charts. Those that have changed take a few seconds each.");
   const { files } = await drawnFiles();
   writeFiles(inCheckout("build/charts"), files);

@@ -8,7 +8,11 @@ import type { ElkPoint } from "elkjs/lib/elk-api.js";
 import type { ComponentChild } from "preact";
 import { renderToString } from "preact-render-to-string";
 import type { EventSource } from "../../spec/event-sources.ts";
-import { type CoverageSource, SOURCE_WORDS } from "../../src/web/viewer/chart-data.ts";
+import {
+  type CoverageSource,
+  SOURCE_WORDS,
+  STALE_COVERAGE,
+} from "../../src/web/viewer/chart-data.ts";
 import { ANYWHERE, FONT_FAMILY, tenths } from "../../src/web/viewer/picture.tsx";
 import {
   BLOCK_PADDING,
@@ -85,9 +89,18 @@ export function inLines(markup: string): string {
   return markup.replace(/(?=<(rect|path|text)[ >])/g, "\n");
 }
 
-/** @param view the view of index.html that the names of states link to, if there is one */
-export function detailSvg(placed: Placed, title: string, view?: string): string {
-  const { width, height } = placed;
+interface DetailOptions {
+  /** The view of index.html that the names of states link to, if there is one. */
+  readonly view?: string;
+
+  /** Adds a line below the chart which says so. */
+  readonly hasStaleCoverage?: boolean;
+}
+
+export function detailSvg(placed: Placed, title: string, options: DetailOptions = {}): string {
+  const { view, hasStaleCoverage = false } = options;
+  const { width } = placed;
+  const height = placed.height + (hasStaleCoverage ? 2 * LINE_HEIGHT : 0);
 
   // Boxes first, parents before children; then lines; then text, so that no line crosses a word.
   const picture = (
@@ -120,6 +133,11 @@ export function detailSvg(placed: Placed, title: string, view?: string): string 
         stateText(each, view && `index.html#${view}/${each.state.path}`),
       )}
       {placed.edges.map(label)}
+      {hasStaleCoverage && (
+        <text class="guard" x={BOX_PADDING} y={placed.height + LINE_HEIGHT}>
+          The dots that show coverage are {STALE_COVERAGE}.
+        </text>
+      )}
     </svg>
   );
 

@@ -84,7 +84,8 @@ test("a damaged trace is rejected", async () => {
 
 // This command reads a fixed path in the checkout, so the test calls its function.
 test("damaged chart coverage is rejected", async () => {
-  const folder = folderWith({ "coverage.json": indented({ charts: { peer: { X: ["ran"] } } }) });
+  const coverage = { charts: { peer: { X: ["ran"] } }, fingerprints: {} };
+  const folder = folderWith({ "coverage.json": indented(coverage) });
   await expect(drawnFiles(join(folder, "coverage.json"))).rejects.toThrow(
     'coverage.json:5: field charts.peer.X[0]: expected "run" | "path"',
   );

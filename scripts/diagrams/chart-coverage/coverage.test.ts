@@ -1,38 +1,72 @@
-import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
+import { type AnyStateMachine, createMachine } from "xstate";
 import { ChartCoverage } from "../../../harness/chart-coverage.ts";
-import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";
 import { charts } from "../../../spec/charts.ts";
-import { COVERAGE_FILE, type CoverageData } from "../coverage.ts";
-import { UNCOVERED_TRANSITIONS } from "./measure.ts";
+import { readJsonFile } from "../../../src/cli/json-files.ts";
+import { STALE_COVERAGE } from "../../../src/web/viewer/chart-data.ts";
+import { drawnChart } from "../chart-model.ts";
+import { COVERAGE_FILE, CoverageData, coverageOf, fingerprintOf } from "../coverage.ts";
+import { place } from "../layout.ts";
+import { detailSvg } from "../svg.tsx";
+import { objectionsTo } from "./objections.ts";
 
-const REMEDY = "coverage.json is stale: " + "run `npm run diagrams -- --coverage` and commit both";
-const data = JSON.parse(readFileSync(COVERAGE_FILE, "utf8")) as CoverageData;
+test.each(charts)(
+  "the coverage of $machine.id is complete, or known to be stale",
+  ({ machine }) => {
+    const data = readJsonFile(CoverageData, COVERAGE_FILE);
+    const measured = Object.keys(data.charts[machine.id] ?? {}).sort();
+    const existing = [...new ChartCoverage(machine).taken.keys()].sort();
 
-test.each(charts)("all transitions in the coverage data exist in $machine.id", ({ machine }) => {
-  const transitions = [...new ChartCoverage(machine).taken.keys()].sort();
-  expect(Object.keys(data.charts[machine.id] ?? {}).sort(), REMEDY).toEqual(transitions);
+    if (!coverageOf(data, machine).isStale) expect(measured).toEqual(existing);
+  },
+);
+
+const doorWith = (on: object): AnyStateMachine =>
+  createMachine({ id: "door", initial: "shut", states: { shut: { on: { ...on } }, open: {} } });
+
+const DOOR_DATA: CoverageData = {
+  fingerprints: { door: fingerprintOf(doorWith({ PUSH: "open" })) },
+  charts: { door: { "shut PUSH#0": ["run"] } },
+  unfired: {},
+};
+
+test.for([
+  ["a new transition", { PUSH: "open", PULL: "open" }],
+  ["a removed transition", {}],
+  ["another target", { PUSH: "shut" }],
+  ["a new guard", { PUSH: { target: "open", guard: "isUnlocked" } }],
+  ["a new effect", { PUSH: { target: "open", actions: "bell.ring" } }],
+] as const)("%s makes the coverage stale", ([, on]) => {
+  expect(coverageOf(DOOR_DATA, doorWith(on)).isStale).toBe(true);
 });
 
-test.each(charts)("the model-based tests take what the data says in $machine.id", ({ machine }) => {
-  const transitions = Object.entries(data.charts[machine.id] ?? {});
-  const untaken = transitions.filter(([, sources]) => !sources.includes("path"));
-
-  expect(untaken.map(([key]) => key).sort(), REMEDY).toEqual(
-    Object.keys(UNTAKEN[machine.id] ?? {}).sort(),
-  );
+test("a new description does not make the coverage stale", () => {
+  const described = doorWith({ PUSH: { target: "open", description: "It swings." } });
+  expect(coverageOf(DOOR_DATA, described).isStale).toBe(false);
 });
 
-test("exactly the uncovered transitions have a reason", () => {
-  const never: Record<string, string[]> = {};
-  for (const [chart, transitions] of Object.entries(data.charts)) {
-    const keys = Object.keys(transitions).filter((key) => transitions[key]?.length === 0);
-    if (keys.length > 0) never[chart] = keys;
-  }
+test("a picture says that its coverage is stale, and does not call a new transition untaken", async () => {
+  const door = doorWith({ PUSH: "open", KNOCK: { actions: "bell.ring" } });
+  const placed = await place(drawnChart(door, {}), coverageOf(DOOR_DATA, door));
+  const svg = detailSvg(placed, "door", { hasStaleCoverage: true });
+
+  expect(svg).toContain(STALE_COVERAGE);
+  expect(svg).toContain("taken in simulated runs");
+  expect(svg).not.toContain("never taken");
+});
+
+test("exactly the transitions that are not taken need a reason", () => {
+  const measured = { door: { "a A#0": [], "a B#0": ["walk"], "a C#0": ["path"] } } as const;
+  const because = (...keys: string[]) => ({
+    door: Object.fromEntries(keys.map((key) => [key, "It is locked."])),
+  });
+
   expect(
-    Object.fromEntries(
-      Object.entries(UNCOVERED_TRANSITIONS).map(([chart, why]) => [chart, Object.keys(why)]),
-    ),
-  ).toEqual(never);
-  expect(data.unfired, REMEDY).toEqual(UNCOVERED_TRANSITIONS);
+    objectionsTo({ charts: measured, unfired: because("a A#0") }, because("a A#0", "a B#0")),
+  ).toEqual([]);
+  expect(objectionsTo({ charts: measured, unfired: {} }, because("a A#0", "a C#0"))).toEqual([
+    expect.stringContaining('does not say why no check takes "a A#0" in door'),
+    expect.stringContaining('does not say why no model-based test takes "a B#0" in door'),
+    expect.stringContaining('"a C#0" in door, but that is no longer true'),
+  ]);
 });

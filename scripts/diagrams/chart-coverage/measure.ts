@@ -1,5 +1,5 @@
 /**
- * Measures which transitions of the charts are taken, for `npm run diagrams -- --coverage`. There
+ * Measures which transitions of the charts are taken, for `npm run refresh -- coverage`. There
  * are four sources of coverage:
  * - run: simulated ensembles of production servers and clients with crashes, partitions and torn
  *   disks, from their traces;

@@ -1,14 +1,17 @@
 /**
- * `npm run diagrams -- --coverage`: measures which transitions of the charts our checks take,
- * prints a summary, and writes scripts/diagrams/chart-coverage/coverage.json. The diagrams mark
- * each transition by that data.
+ * `npm run refresh -- coverage`: measures which transitions of the charts our checks take, prints a
+ * summary, and writes scripts/diagrams/chart-coverage/coverage.json. The diagrams mark each
+ * transition by that data.
  */
 
+import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";
+import { charts as specCharts } from "../../../spec/charts.ts";
 import { writeJsonFile } from "../../../src/cli/json-files.ts";
 import { formatRow } from "../../../src/cli/table.ts";
 import { COVERAGE_SOURCES } from "../../../src/web/viewer/chart-data.ts";
-import { COVERAGE_FILE, CoverageData } from "../coverage.ts";
+import { COVERAGE_FILE, CoverageData, fingerprintOf } from "../coverage.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
+import { objectionsTo } from "./objections.ts";
 
 /** The number of simulated runs. */
 const SEEDS = 400;
@@ -17,8 +20,11 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-/** Takes some minutes of CPU time. */
-export async function recordCoverage(): Promise<void> {
+/**
+ * Takes some minutes of CPU time. Returns whether exactly those transitions that no check takes have
+ * a reason.
+ */
+export async function recordCoverage(): Promise<boolean> {
   const charts = await measure({
     seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
     searches: [
@@ -37,7 +43,11 @@ export async function recordCoverage(): Promise<void> {
     reportProgress: say,
   });
 
-  writeJsonFile(CoverageData, COVERAGE_FILE, { charts, unfired: UNCOVERED_TRANSITIONS }, 1);
+  const fingerprints = Object.fromEntries(
+    specCharts.map(({ machine }) => [machine.id, fingerprintOf(machine)]),
+  );
+  const data = { fingerprints, charts, unfired: UNCOVERED_TRANSITIONS };
+  writeJsonFile(CoverageData, COVERAGE_FILE, data, 1);
 
   for (const [chart, transitions] of Object.entries(charts)) {
     const sources = Object.values(transitions);
@@ -48,11 +58,9 @@ export async function recordCoverage(): Promise<void> {
     say(
       formatRow([chart, `${sources.length} transitions: ${counts.join(", ")}, any ${any}`], [19]),
     );
-
-    for (const [key, taken] of Object.entries(transitions)) {
-      if (taken.length === 0) {
-        say(`  never: ${key} (${UNCOVERED_TRANSITIONS[chart]?.[key] ?? "NO REASON GIVEN"})`);
-      }
-    }
   }
+
+  const objections = objectionsTo(data, UNTAKEN);
+  for (const objection of objections) say(objection);
+  return objections.length === 0;
 }

@@ -38,6 +38,8 @@ export interface Chart {
   readonly transitions: readonly Transition[];
   /** Where each guard is defined. */
   readonly guards: Readonly<Record<string, Place>>;
+  /** Whether the chart has changed since `takenBy` was measured for its transitions. */
+  readonly hasStaleCoverage: boolean;
 }
 
 /** A state of a chart. */
@@ -119,6 +121,9 @@ export const SOURCE_WORDS: Readonly<Record<CoverageSource, string>> = {
   model: "the model checker",
   walk: "random walks",
 };
+
+/** What pages say of the coverage of a chart that has changed since it was measured. */
+export const STALE_COVERAGE = "stale: this chart changed after the last measurement";
 
 /** An effect or a handler of one view, and the events that it causes in another. */
 export type Message = readonly [

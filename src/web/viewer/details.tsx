@@ -13,6 +13,7 @@ import {
   lineage,
   nameOf,
   SOURCE_WORDS,
+  STALE_COVERAGE,
   type State,
   type Transition,
 } from "./chart-data.ts";
@@ -62,7 +63,7 @@ export function StateDetails(
             <SourceLink chartData={chartData} place={place} />
           </Fact>
           <Fact name="Origin">{originOf(chart, path)}</Fact>
-          <Fact name="Checked by">{checksOf(inOrOut)}</Fact>
+          <Fact name="Checked by">{checksOf(chart, inOrOut)}</Fact>
         </dl>
         {actions?.map((name) => (
           <ActionDetails key={name} {...props} name={name} />
@@ -134,7 +135,7 @@ export function TransitionDetails(props: Context & { readonly transition: Transi
           <SourceLink chartData={chartData} place={place} />
         </Fact>
         <Fact name="Origin">{originOf(chart, from)}</Fact>
-        <Fact name="Checked by">{untaken ? `nothing: ${untaken}` : checksOf([transition])}</Fact>
+        <Fact name="Checked by">{checksOf(chart, [transition])}</Fact>
         <Fact name="No model-based test">{!untaken && transition.whyNoModelBasedTest}</Fact>
       </dl>
       {transition.implements?.map((name) => (
@@ -258,12 +259,18 @@ function originOf(chart: Chart, path: string): string | undefined {
   return lineage(chart, path).find(({ origin }) => origin !== undefined)?.origin;
 }
 
-/** The checks that have taken at least one of the transitions. */
-function checksOf(transitions: readonly Transition[]): string {
-  if (transitions.every(({ takenBy }) => takenBy === undefined)) return "";
+/** The checks that have taken at least one of the transitions, or the reason why none has. */
+function checksOf({ hasStaleCoverage }: Chart, transitions: readonly Transition[]): string {
+  if (transitions.every(({ takenBy }) => takenBy === undefined)) {
+    return transitions.length > 0 && hasStaleCoverage ? "not measured yet" : "";
+  }
 
   const checks = COVERAGE_SOURCES.filter((check) =>
     transitions.some(({ takenBy }) => takenBy?.includes(check)),
   );
-  return checks.map((check) => SOURCE_WORDS[check]).join(", ") || "nothing";
+  const reasons = transitions.flatMap(({ untaken }) => untaken ?? []);
+  const text =
+    checks.map((check) => SOURCE_WORDS[check]).join(", ") || ["nothing", ...reasons].join(": ");
+
+  return hasStaleCoverage ? `${text} (${STALE_COVERAGE})` : text;
 }

@@ -24,9 +24,6 @@ export interface Picture {
   /** The programs that it needs besides Chromium. */
   readonly needs?: readonly string[];
 
-  /** The views of charts that appear in it, by their names in docs/charts. */
-  readonly views?: readonly string[];
-
   take(page: Page, path: string): Promise<void>;
 }
 
@@ -35,7 +32,6 @@ export const PICTURES: readonly Picture[] = [
     name: "charts",
     ending: "png",
     shows: "the leader's chart in the viewer, with the commit rule",
-    views: ["leader"],
     async take(page, path) {
       const { drawnFiles, writeFiles } = await import("../diagrams/files.ts");
       writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
@@ -53,7 +49,6 @@ export const PICTURES: readonly Picture[] = [
     ending: "gif",
     shows: "the lab, in which the leader is cut off and comes back",
     needs: ["ffmpeg"],
-    views: ["peer", "leader", "follower"],
     take: (page, path) => filmLab(page, path, join(WORKSPACE, "frames")),
   },
   {
