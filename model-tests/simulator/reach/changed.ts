@@ -20,7 +20,7 @@ import {
 import type { Place } from "./pieces.ts";
 import { reasonFor } from "./reasons.ts";
 import { readRecord } from "./record.ts";
-import { describePlace, RECORD_COMMAND, SURVEYED } from "./survey.ts";
+import { describePlace, SURVEYED } from "./survey.ts";
 import { TRANSITIONS, type Transition } from "./transitions.ts";
 
 /** One of this many runs has no aim, because a change can also break something far away. */
@@ -109,8 +109,7 @@ export class ChangedCode {
     const unknown = entries.filter((entry) => entry === undefined).length;
     if (unknown > 0) {
       console.log(
-        `The record lacks ${unknown} of these places, so the search learns its way there. ` +
-          `This renews the record: ${RECORD_COMMAND}`,
+        `${unknown} of these places are newer than the record, so the search learns its way there.`,
       );
     }
   }

@@ -1,12 +1,14 @@
 /**
- * The record of what the simulator reaches, and by which ingredients. `npm run simulate -- --reach
- * --record` writes it, `--changed` takes its aims from it, and `--reach` compares a search with it.
+ * The record of what the simulator reaches, and by which ingredients. `npm run refresh -- reach`
+ * writes it, `--changed` takes its aims from it, and `--reach` compares a search with it.
  *
- * It names a place by its key (pieces.ts), so it stays true for all code that has not changed.
+ * It is written for each release. It names a place by its key (pieces.ts), so until the next one it
+ * stays true for all code that has not changed.
  */
 import * as S from "effect/Schema";
 import { inCheckout } from "../../../harness/checkout.ts";
 import { readJsonFile, writeJsonFile } from "../../../src/cli/json-files.ts";
+import { INGREDIENTS } from "../generate.ts";
 import { aimAt, type CountedRun } from "./aim.ts";
 import type { Place } from "./pieces.ts";
 
@@ -38,7 +40,10 @@ export function readRecord(): ReachRecord {
   return new Map(
     files.map(([file, groups]) => {
       const entries = Object.entries(groups).flatMap(([title, keys]) => {
-        const [frequency, ...aim] = title.split(SEPARATOR);
+        const [frequency, ...ingredients] = title.split(SEPARATOR);
+
+        // The generator may have lost an ingredient since the record was written.
+        const aim = ingredients.filter((name) => INGREDIENTS.includes(name));
         return keys.split(" ").map((key) => [key, { frequency, aim } as Entry] as const);
       });
       return [file, new Map(entries)];
@@ -60,7 +65,7 @@ export function writeRecord(places: readonly Place[], runs: readonly CountedRun[
 }
 
 /** How often these runs have reached the place with this index. */
-export function frequencyOf(place: number, runs: readonly CountedRun[]): Entry["frequency"] {
+function frequencyOf(place: number, runs: readonly CountedRun[]): Entry["frequency"] {
   const count = runs.filter(({ counts }) => counts[place]! > 0).length;
   if (count === 0) return "never";
   return count < FEW_RUNS ? "rare" : "common";

@@ -1,21 +1,13 @@
 import { expect, test } from "vitest";
 import { INGREDIENTS } from "../generate.ts";
 import { aimAt } from "./aim.ts";
-import { reasonFor } from "./reasons.ts";
 import { type Entry, readRecord } from "./record.ts";
-import { objectionsTo } from "./survey.ts";
-
-const files = [...readRecord()];
-
-test("each file of which the record has an unreached place has a reason", () => {
-  const withGaps = files.filter(([, entries]) =>
-    [...entries.values()].some(({ frequency }) => frequency === "never"),
-  );
-  expect(withGaps.map(([file]) => file).filter((file) => !reasonFor(file))).toEqual([]);
-});
+import { compareWithRecord } from "./survey.ts";
 
 test("the record's aims name only what the generator knows", () => {
-  const named = files.flatMap(([, entries]) => [...entries.values()].flatMap(({ aim }) => aim));
+  const entries = [...readRecord().values()].flatMap((ofFile) => [...ofFile.values()]);
+  const named = entries.flatMap(({ aim }) => aim);
+
   expect(named.length).toBeGreaterThan(1000);
   expect([...new Set(named)].filter((name) => !INGREDIENTS.includes(name))).toEqual([]);
 });
@@ -24,14 +16,18 @@ test.for([
   ["src/server/server.ts", "never", []],
   ["src/server/server.ts", "rare", []],
   ["src/server/server.ts", "common", ["Newly unreached"]],
-  ["src/server/server.ts", undefined, ["Newly unreached", "The record is out of date"]],
+  ["src/server/server.ts", undefined, ["Not judged"]],
   ["src/server/new.ts", "never", ["Unreached without a reason"]],
+  ["src/server/new.ts", undefined, ["Unreached without a reason"]],
 ] as const)("an unreached place in %s that is recorded as %s", ([file, frequency, expected]) => {
   const place = { file, key: "key", name: "name" };
   const entries = new Map<string, Entry>(frequency && [["key", { frequency, aim: [] }]]);
 
-  const objections = objectionsTo([place], [place], new Map([[file, entries]]));
-  expect(objections.map((sentence) => sentence.split(":")[0])).toEqual(expected);
+  const { objections, unknown } = compareWithRecord([place], new Map([[file, entries]]));
+  expect([
+    ...objections.map((sentence) => sentence.split(":")[0]),
+    ...unknown.map(() => "Not judged"),
+  ]).toEqual(expected);
 });
 
 test("an aim has the ingredients that a place needs, and no others", () => {

@@ -1,6 +1,6 @@
 /**
  * `npm run simulate -- --reach`: counts what a search executes of spec and src/server. It fails if
- * a place is never reached, unless that is known and has a reason (reasons.ts).
+ * a place is never reached, unless it is known to be rare, or has a reason (reasons.ts).
  */
 import { readdirSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../../harness/checkout.ts";
@@ -10,16 +10,13 @@ import { type CountedRun, countedRun } from "./aim.ts";
 import { countingBuild } from "./counting-build.ts";
 import type { Place } from "./pieces.ts";
 import { isLeftOut, reasonFor } from "./reasons.ts";
-import { frequencyOf, type ReachRecord, readRecord, writeRecord } from "./record.ts";
+import { type ReachRecord, readRecord, writeRecord } from "./record.ts";
 
 /** The folders whose code is counted. */
 export const SURVEYED = ["spec", "src/server"];
 
-export const RECORD_COMMAND = "npm run simulate -- --reach --record";
+const RECORD_COMMAND = "npm run refresh -- reach";
 const LIST_FILE = "docs/evidence/unreached.txt";
-
-/** The record is out of date if it lacks more than this share of the places. */
-const MAX_UNKNOWN_SHARE = 0.1;
 
 /** After fewer runs, a record would list much as unreached that the simulator does reach. */
 const MIN_RECORDED_RUNS = 1000;
@@ -28,9 +25,15 @@ const isSource = (file: string): boolean => /(?<!\.test)\.ts$/.test(file);
 
 export class Survey implements Steering {
   readonly #build = countingBuild(surveyedFiles(), { withTransitions: true });
-  readonly #runs: CountedRun[] = [];
   readonly #records: boolean;
   readonly worker = this.#build.worker;
+
+  /** The places that no run has reached so far, by their indexes. */
+  readonly #unreached = new Map(this.#build.places.entries());
+  #runCount = 0;
+
+  /** Only a new record needs the counts of each run. An hour's would take gigabytes. */
+  readonly #runs: CountedRun[] = [];
 
   /** With `records`, the result replaces the record and the list of unreached places. */
   constructor({ records }: { records: boolean }) {
@@ -38,16 +41,21 @@ export class Survey implements Steering {
   }
 
   ended(schedule: Schedule, { reach }: CountedOutcome): void {
-    this.#runs.push(countedRun(schedule, reach));
+    this.#runCount++;
+    if (this.#records) this.#runs.push(countedRun(schedule, reach));
+
+    for (const index of this.#unreached.keys()) {
+      if (reach.counts[index]! > 0) this.#unreached.delete(index);
+    }
   }
 
   report(): boolean {
     const { places } = this.#build;
-    const unreached = places.filter((_, index) => frequencyOf(index, this.#runs) === "never");
-    const summary = summaryOf(places, unreached, this.#runs.length);
+    const unreached = [...this.#unreached.values()];
+    const summary = summaryOf(places, unreached, this.#runCount);
     console.log(summary);
 
-    if (this.#records && this.#runs.length < MIN_RECORDED_RUNS) {
+    if (this.#records && this.#runCount < MIN_RECORDED_RUNS) {
       console.log(`The record is kept, because a new one needs ${MIN_RECORDED_RUNS} runs or more.`);
       return false;
     }
@@ -59,38 +67,51 @@ export class Survey implements Steering {
       console.log(`The record and ${LIST_FILE} are written.`);
     }
 
-    const objections = objectionsTo(places, unreached, readRecord());
+    const { objections, unknown } = compareWithRecord(unreached, readRecord());
+    if (unknown.length > 0) {
+      console.log(
+        `Not judged: ${unknown.length} unreached places are newer than the reach record. ` +
+          "Their files have a reason, but it may not apply to them:",
+      );
+      for (const place of unknown) console.log(`  ${describePlace(place)}`);
+    }
+
     for (const objection of objections) console.log(objection);
     if (objections.length > 0) {
       console.log(
         "Extend the generator, or give a reason in model-tests/simulator/reach/reasons.ts. " +
-          `Then run: ${RECORD_COMMAND}`,
+          `If a place is meant to be newly unreached, also run: ${RECORD_COMMAND}`,
       );
     }
     return objections.length === 0;
   }
 }
 
-/** A sentence for each thing that the record and the reasons do not account for. */
-export function objectionsTo(
-  places: readonly Place[],
-  unreached: readonly Place[],
-  record: ReachRecord,
-): string[] {
-  const entryOf = ({ file, key }: Place) => record.get(file)?.get(key);
+interface Comparison {
+  /** A sentence for each place that the record and the reasons do not account for. */
+  readonly objections: readonly string[];
 
-  const objections = unreached.flatMap((place) => {
-    const { frequency = "common" } = entryOf(place) ?? {};
-    if (isLeftOut(place.file) || frequency === "rare") return [];
-    if (frequency === "common") return [`Newly unreached: ${describePlace(place)}`];
-    return reasonFor(place.file) ? [] : [`Unreached without a reason: ${describePlace(place)}`];
-  });
+  /** The places that have changed since the record was written, in files that have a reason. */
+  readonly unknown: readonly Place[];
+}
 
-  const unknown = places.filter((place) => entryOf(place) === undefined).length;
-  if (unknown > MAX_UNKNOWN_SHARE * places.length) {
-    objections.push(`The record is out of date: it lacks ${unknown} of ${places.length} places.`);
+export function compareWithRecord(unreached: readonly Place[], record: ReachRecord): Comparison {
+  const objections: string[] = [];
+  const unknown: Place[] = [];
+
+  for (const place of unreached) {
+    const frequency = record.get(place.file)?.get(place.key)?.frequency;
+    if (isLeftOut(place.file) || frequency === "rare") continue;
+
+    if (frequency === "common") {
+      objections.push(`Newly unreached: ${describePlace(place)}`);
+    } else if (!reasonFor(place.file)) {
+      objections.push(`Unreached without a reason: ${describePlace(place)}`);
+    } else if (frequency === undefined) {
+      unknown.push(place);
+    }
   }
-  return objections;
+  return { objections, unknown };
 }
 
 export const describePlace = ({ file, line, name }: Place): string =>
