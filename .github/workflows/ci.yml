@@ -36,7 +36,7 @@ jobs:
         run: |
           nightly=()
           if [ "$GITHUB_EVENT_NAME" = schedule ] || [ "$GITHUB_EVENT_NAME" = workflow_dispatch ]; then
-            nightly=(--nightly --seed "${SEED:-$(shuf -i 1-1000000000 -n 1)}")
+            nightly=(--nightly ${SEED:+--seed "$SEED"})
           fi
           jobs=$(npm run --silent check -- --workflow-jobs "${nightly[@]}")
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"

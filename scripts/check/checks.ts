@@ -164,10 +164,12 @@ const MODELS: readonly Check[] = [
     seconds: 120,
     program: "model-tests/simulator",
 
-    // The nightly run also fails on code that it never executes.
+    // The nightly run takes an hour on each core, and also fails on code that it never executes.
     args: ({ seed = 1, shard, isNightly, cores }) => [
       `--threads=${cores}`,
-      ...(isNightly ? [`--from=${seed}`, "--reach"] : consecutiveRuns(1000, seed, shard)),
+      ...(isNightly
+        ? [`--from=${seed}`, `--seconds=${3600 * cores}`, "--reach"]
+        : consecutiveRuns(1000, seed, shard)),
     ],
   },
   {

@@ -2,6 +2,7 @@
  * `npm run check`: runs the static checks, and everything that is too slow for `npm test` or needs
  * more than Node.js. With a name, it runs one of these checks. checks.ts lists them.
  */
+import { randomInt } from "node:crypto";
 import { availableParallelism, totalmem } from "node:os";
 import { type Command, Option } from "@commander-js/extra-typings";
 import { execa, execaSync } from "execa";
@@ -32,6 +33,8 @@ import { workflowJobs } from "./workflow.ts";
 
 /** The largest searches need about this much memory. */
 const BYTES_PER_JOB = 1.5e9;
+
+const MAX_SEED = 1e9;
 
 const command = withExtentOptions(
   commandLine(
@@ -77,12 +80,12 @@ await runTool(command, (name, args, options) => {
 /** The options that say how much to check. */
 function withExtentOptions(declared: Command) {
   return declared
-    .option("--nightly", "all shards, and the full version of each check")
+    .option("--nightly", "all shards, new seeds, and the full version of each check")
     .option("--shard <n/of>", `this shard instead of the commit's, such as 2/${SHARDS}`, parseShard)
     .option(
       "--seed <n>",
-      "first seed of the random checks (default: their fixed seeds)",
-      integer(1, 1e9),
+      "first seed of the random checks (default: their fixed seeds, or a new one with --nightly)",
+      integer(1, MAX_SEED),
     );
 }
 
@@ -212,7 +215,7 @@ function extentOf({ seed, shard, nightly, jobs }: Options): Extent {
   }
 
   return {
-    seed,
+    seed: seed ?? (nightly ? randomInt(1, MAX_SEED) : undefined),
     shard: nightly ? EVERYTHING : (shard ?? shardOfCommit()),
     isNightly: nightly === true,
     cores: jobs,
