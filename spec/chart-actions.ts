@@ -75,13 +75,13 @@ interface HotOptions<Guard> {
   readonly implements?: readonly ActionName[];
 }
 
-interface HotTransition<Name, Guard> {
+type HotTransition<Name, Guard> = {
   readonly actions: { readonly type: "hot"; readonly params: { readonly handler: Name } };
   readonly meta: ReturnType<typeof implementing>;
 
   /** Never set. Its type makes the compiler look for the checked guard among those of the chart. */
   readonly guard?: Guard extends string ? { readonly type: Guard; readonly params: never } : never;
-}
+};
 
 /** Whether an action of this type is an effect, and neither `hot` nor one of xstate's own. */
 export function isEffect(type: string): boolean {
