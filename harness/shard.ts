@@ -43,8 +43,8 @@ export function atLeastOneIn(runs: number, shard: Shard): Shard {
 }
 
 /**
- * The slow cases or test files that have their turn: a quarter. They differ more from each other
- * than seeds do, so their turn comes more often.
+ * The slow cases of a test that have their turn: a quarter. They differ more from each other than
+ * seeds do, so their turn comes more often.
  */
 export function casesInTurn<T>(cases: readonly T[], shard = testShard()): T[] {
   return shardOf(cases, atLeastOneIn(4, shard));

@@ -2,11 +2,11 @@ import { expect, test } from "vitest";
 import { searchesOf } from "./searches.ts";
 import { LONGEST_SEARCHES, searchesInTurn } from "./turns.ts";
 
-test("of eight shards, one makes each of the longest searches, and four make each other one", async () => {
+test("of sixteen shards, one makes each of the longest searches, and four make each other one", async () => {
   const searches = await searchesOf();
-  const made = [1, 2, 3, 4, 5, 6, 7, 8].flatMap((number) =>
-    searchesInTurn(searches, { number, count: 8 }),
-  );
+  const made = Array.from({ length: 16 }, (_, index) =>
+    searchesInTurn(searches, { number: index + 1, count: 16 }),
+  ).flat();
 
   expect(searches.map(({ name }) => name)).toEqual(expect.arrayContaining(LONGEST_SEARCHES));
   for (const { name } of searches) {

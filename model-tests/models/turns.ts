@@ -2,7 +2,7 @@
 import { atLeastOneIn, type Shard, shardOf } from "../../harness/shard.ts";
 import type { Search } from "../model-checker/search.ts";
 
-/** The searches that take 20 s or more. Their order gives each shard about the same time. */
+/** The searches that take 20 s or more. There is one for each shard. */
 export const LONGEST_SEARCHES = [
   "zab/crash and break",
   "servers/transfer",
@@ -22,10 +22,10 @@ export const LONGEST_SEARCHES = [
   "reconfig/two changes",
 ];
 
-/** The shard's part of the longest searches, and half of the others. */
+/** The shard's part of the longest searches, and a quarter of the others. */
 export function searchesInTurn(searches: readonly Search[], shard: Shard): Search[] {
   const longest = LONGEST_SEARCHES.flatMap((name) => searches.filter((it) => it.name === name));
   const others = searches.filter((search) => !longest.includes(search));
 
-  return [...shardOf(others, atLeastOneIn(2, shard)), ...shardOf(longest, shard)];
+  return [...shardOf(others, atLeastOneIn(4, shard)), ...shardOf(longest, shard)];
 }

@@ -50,9 +50,12 @@ export interface TestCheck extends Described {
 
   /**
    * Slow files of the folder that take turns, without ".test.ts". Their order gives each shard
-   * about the same time. All other files run every time.
+   * about the same time.
    */
   readonly inTurns?: readonly string[];
+
+  /** Files of the folder that only the nightly run takes. All other files run every time. */
+  readonly onlyNightly?: readonly string[];
 }
 
 /** A check that is also typed so often that it has an npm script. */
@@ -63,7 +66,7 @@ interface ScriptCheck extends Described {
 export type Check = ProgramCheck | TestCheck | ScriptCheck;
 
 /** Into how many shards the repeated work is divided. */
-export const SHARDS = 8;
+export const SHARDS = 16;
 
 /** These checks need only Node.js. If one of them fails, the deep checks do not start. */
 const STATIC: readonly Check[] = [
@@ -118,8 +121,8 @@ const SHORT_CROWDS = [
 ];
 
 /**
- * The quick run of `client-matrix` has the libraries that need no download. One of its deployments has
- * all features, and the other has a separate port for TLS.
+ * The quick run of `client-matrix` has the libraries that need no download. One of its deployments
+ * has all features, and the other has a separate port for TLS.
  */
 const SHORT_MATRIX = [
   "kazoo",
@@ -142,14 +145,14 @@ const MODELS: readonly Check[] = [
   {
     name: "models",
     shows: "the invariants hold in every interleaving within small bounds",
-    seconds: 480,
+    seconds: 240,
     program: "model-tests/models",
     args: ({ shard }) => [`--shard=${formatShard(shard)}`],
   },
   {
     name: "model-based",
     shows: "the real objects follow their charts on generated paths",
-    seconds: 330,
+    seconds: 290,
     program: "model-tests/model-based",
   },
   {
@@ -161,7 +164,7 @@ const MODELS: readonly Check[] = [
   {
     name: "simulator",
     shows: "under random faults, every answer, txn and file is that of the reference model",
-    seconds: 120,
+    seconds: 60,
     program: "model-tests/simulator",
 
     // The nightly run takes an hour on each core, and also fails on code that it never executes.
@@ -187,7 +190,7 @@ const MODELS: readonly Check[] = [
   {
     name: "operators",
     shows: "copying, restoring and moving files loses no write, and refusals give good advice",
-    seconds: 20,
+    seconds: 10,
     program: "model-tests/operators",
     args: ({ seed = 1, shard }) => consecutiveRuns(100, seed, shard),
   },
@@ -213,7 +216,7 @@ const MODELS: readonly Check[] = [
   {
     name: "mutants",
     shows: "the checks find the bugs that are planted in the source",
-    seconds: 490,
+    seconds: 300,
     program: "scripts/mutants",
     args: ({ shard, cores }) => [`--shard=${formatShard(shard)}`, `--jobs=${cores}`],
   },
@@ -262,7 +265,7 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "ensembles",
     shows: "failover, growth, repair and ensembles with Apache's servers work",
-    seconds: 440,
+    seconds: 260,
     tests: { folder: "test/ensembles" },
     inTurns: [
       "versions",
@@ -273,6 +276,10 @@ const SYSTEMS: readonly Check[] = [
       "leadership-transfer",
       "small-heap",
       "edited-configurations",
+      "frozen-follower",
+      "bad-input",
+      "lost-log",
+      "full-disk",
       "incident-questions",
       "moving-ports",
       "long-txns",
@@ -282,14 +289,16 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "differential",
     shows: "answers and files are those of Apache ZooKeeper",
-    seconds: 250,
+    seconds: 150,
     tests: { folder: "test/differential" },
+    inTurns: ["tls", "sync-plan", "node-zookeeper-client"],
   },
   {
     name: "clients",
     shows: "unmodified clients for Java, Python, C and JavaScript work",
-    seconds: 210,
+    seconds: 180,
     tests: { folder: "test/clients" },
+    inTurns: ["contention", "clickhouse", "recipes", "java-shell", "four-letter-words"],
   },
   {
     name: "client-matrix",
@@ -345,9 +354,9 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "commands",
     shows: "the commands of bin work, and explain their errors",
-    seconds: 370,
+    seconds: 160,
     tests: { folder: "test/commands" },
-    inTurns: ["check", "build", "arguments", "start"],
+    inTurns: ["check", "build", "arguments", "start", "restore", "status"],
   },
   {
     name: "large-trees",
@@ -359,34 +368,36 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "pages",
     shows: "the viewer, the lab, the live page, the reports and the site work in Chromium",
-    seconds: 190,
+    seconds: 110,
     tests: { folder: "test/pages" },
-    inTurns: ["lab", "site"],
+    onlyNightly: ["lab", "site", "live-ensemble"],
   },
   {
     name: "package",
     shows: "the packed package installs, and its entry points and types work",
-    seconds: 80,
+    seconds: 70,
     tests: { folder: "test/package" },
+    onlyNightly: ["public-api"],
   },
   {
     name: "guide",
     shows: "the guide's procedures and the tutorial work, and its programs survive faults",
-    seconds: 220,
+    seconds: 140,
     tests: { folder: "test/guide" },
-    inTurns: ["tutorial", "files"],
+    inTurns: ["files", "tutorial", "troubleshoot", "advice"],
   },
   {
     name: "user-projects",
     shows: "the guide's examples run as printed, and other people's npm packages work with ours",
-    seconds: 340,
+    seconds: 120,
     tests: { folder: "test/user-projects" },
   },
   {
     name: "deployments",
     shows: "the images, the compose files and the Helm chart work and keep their data",
-    seconds: 340,
+    seconds: 90,
     tests: { folder: "test/deployments" },
+    onlyNightly: ["deployments"],
   },
   {
     name: "kubernetes",

@@ -3,7 +3,7 @@
 import { readdirSync } from "node:fs";
 import { resolve } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
-import { casesInTurn, formatShard } from "../../harness/shard.ts";
+import { atLeastOneIn, formatShard, type Shard, shardOf } from "../../harness/shard.ts";
 import type { Check, Extent, TestCheck } from "./checks.ts";
 
 const VITEST = inCheckout("node_modules/vitest/vitest.mjs");
@@ -43,7 +43,7 @@ export function invocationOf(
     args: [VITEST, "run", ...selectionInTurn(check, extent), ...args, ...reporters],
     env: {
       VITEST_MAX_WORKERS: String(extent.cores),
-      TEST_SHARD: formatShard(extent.shard),
+      TEST_SHARD: formatShard(shardOfTests(extent)),
       ...(extent.seed !== undefined && { TEST_SEED: String(extent.seed) }),
     },
   };
@@ -55,14 +55,22 @@ export function selectionOf({ tests }: TestCheck): string[] {
   return tests.projects.map((project) => `--project=${project}`);
 }
 
+/** A test has at most a few dozen seeds, and a check few slow files, so they get an eighth. */
+function shardOfTests({ shard }: Extent): Shard {
+  return atLeastOneIn(8, shard);
+}
+
 /** Like `selectionOf`, without the files that do not have their turn. */
-function selectionInTurn(check: TestCheck, { shard }: Extent): string[] {
-  const { tests, inTurns } = check;
-  if (inTurns === undefined || !("folder" in tests)) return selectionOf(check);
+function selectionInTurn(check: TestCheck, extent: Extent): string[] {
+  const { tests, inTurns = [], onlyNightly = [] } = check;
+  const due = shardOf(inTurns, shardOfTests(extent));
+  const waiting = inTurns.filter((name) => !due.includes(name));
+  const leftOut = [...waiting, ...(extent.isNightly ? [] : onlyNightly)].map(
+    (name) => `${name}.test.ts`,
+  );
+  if (leftOut.length === 0 || !("folder" in tests)) return selectionOf(check);
 
   // The other files must be named, because vitest ignores --exclude if there are projects.
-  const due = casesInTurn(inTurns, shard);
-  const leftOut = inTurns.filter((name) => !due.includes(name)).map((name) => `${name}.test.ts`);
   return readdirSync(inCheckout(tests.folder), { recursive: true, encoding: "utf8" })
     .filter((file) => file.endsWith(".test.ts") && !leftOut.includes(file))
     .map((file) => `${tests.folder}/${file}`);

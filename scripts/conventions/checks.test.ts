@@ -3,8 +3,9 @@ import { basename, relative } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { EVERYTHING } from "../../harness/shard.ts";
 import { CHECKS, SHARDS, type TestCheck } from "../check/checks.ts";
-import { invocationOf } from "../check/invocation.ts";
+import { invocationOf, selectionOf } from "../check/invocation.ts";
 import { readRepository } from "./text.ts";
 
 const repository = readRepository();
@@ -35,22 +36,31 @@ test("npm test and npm run check together run each test file once", () => {
   expect([...filesOfNpmTest, ...filesOfChecks].sort()).toEqual(existing.sort());
 });
 
-test.for(CHECKS.filter((check): check is TestCheck => "inTurns" in check))(
-  "exactly the named files of $name take turns, and each gets one",
-  (check) => {
-    const runs = Array.from({ length: SHARDS }, (_, index) => {
-      const shard = { number: index + 1, count: SHARDS };
-      return invocationOf(check, { seed: undefined, shard, isNightly: false, cores: 1 }).args;
-    });
-    const files = filesOf(check.tests);
-    const sometimesLeftOut = files.filter((path) => runs.some((args) => !args.includes(path)));
-
-    expect(runs.flat()).toEqual(expect.arrayContaining(files));
-    expect(sometimesLeftOut.map((path) => basename(path, ".test.ts")).sort()).toEqual(
-      check.inTurns!.toSorted(),
-    );
-  },
+const CHECKS_IN_PARTS = CHECKS.filter(
+  (check): check is TestCheck => "inTurns" in check || "onlyNightly" in check,
 );
+
+test.for(CHECKS_IN_PARTS)("$name leaves out only the files that it names", (check) => {
+  const runs = Array.from({ length: SHARDS }, (_, index) => {
+    const shard = { number: index + 1, count: SHARDS };
+    return invocationOf(check, { seed: undefined, shard, isNightly: false, cores: 1 }).args;
+  });
+  const files = filesOf(check.tests);
+  const names = (paths: string[]) => paths.map((path) => basename(path, ".test.ts")).sort();
+
+  const never = files.filter((path) => runs.every((args) => !args.includes(path)));
+  const notAlways = files.filter((path) => runs.some((args) => !args.includes(path)));
+
+  const { inTurns = [], onlyNightly = [] } = check;
+  expect(names(never)).toEqual(onlyNightly.toSorted());
+  expect(names(notAlways)).toEqual([...inTurns, ...onlyNightly].sort());
+});
+
+test.for(CHECKS_IN_PARTS)("the nightly run takes all files of $name", (check) => {
+  const extent = { seed: undefined, shard: EVERYTHING, isNightly: true, cores: 1 };
+
+  expect(invocationOf(check, extent).args.slice(2)).toEqual(selectionOf(check));
+});
 
 test("npm run check runs every program of model-tests and test", () => {
   const programs = CHECKS.flatMap((check) => ("program" in check ? check.program : []));

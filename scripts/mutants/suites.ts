@@ -39,7 +39,7 @@ const VITEST = "node_modules/vitest/vitest.mjs";
 /** A mutant can cause an endless loop. Without one, no process of a suite needs this much. */
 const MAX_CPU_SECONDS = 150;
 
-/** As many seeds, and the same shard of repeated tests, as one `npm run check` takes. */
+/** A quarter of the simulator's fixed seeds, and of the repeated tests. */
 const SIMULATED_RUNS = 250;
 const SHARD = { number: 1, count: 4 };
 

@@ -9,6 +9,7 @@ import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { HANG_MS } from "../../harness/processes/until.ts";
+import { testShard } from "../../harness/shard.ts";
 import { blocksOf } from "../guide/blocks.ts";
 import { describeGuideExamples } from "./guide-examples.ts";
 import { buildPackages } from "./reader.ts";
@@ -137,4 +138,5 @@ test("with the guide's overrides, a package that depends on node-zookeeper-clien
   expect(await succeeds("node", "dependent.js")).toBe("null seen");
 });
 
-describeGuideExamples(place);
+// The examples take minutes, so only a run of all shards has them, such as the nightly run.
+if (testShard().count === 1) describeGuideExamples(place);
