@@ -1,7 +1,7 @@
 /**
  * Every chart of the system. The diagrams (docs/charts), the parity tests
- * (model-tests/conformance/compiled-charts) and the shape rules use this list, so a chart that is missing
- * here is neither drawn nor checked.
+ * (model-tests/conformance/compiled-charts) and the shape rules use this list, so a chart that is
+ * missing here is neither drawn nor checked.
  *
  * After adding a chart, add sample data for its events to
  * model-tests/conformance/compiled-charts/samples.ts, and run `npm run diagrams`.

@@ -26,6 +26,9 @@ interface Described {
   /** What you know if it passes. */
   readonly shows: string;
 
+  /** What you know besides after a run of all shards, if the quick run never tries that. */
+  readonly showsInFull?: string;
+
   /** About how long its quick run takes on one core. The longest checks start first. */
   readonly seconds: number;
 
@@ -54,8 +57,8 @@ export interface TestCheck extends Described {
    */
   readonly inTurns?: readonly string[];
 
-  /** Files of the folder that only the nightly run takes. All other files run every time. */
-  readonly onlyNightly?: readonly string[];
+  /** Files of the folder that only a run of all shards takes. All other files run every time. */
+  readonly filesOfFullRun?: readonly string[];
 }
 
 /** A check that is also typed so often that it has an npm script. */
@@ -367,17 +370,19 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "pages",
-    shows: "the viewer, the lab, the live page, the reports and the site work in Chromium",
+    shows: "the viewer, the live page and the reports work in Chromium",
+    showsInFull: "the lab and the site",
     seconds: 110,
     tests: { folder: "test/pages" },
-    onlyNightly: ["lab", "site", "live-ensemble"],
+    filesOfFullRun: ["lab", "site", "live-ensemble"],
   },
   {
     name: "package",
     shows: "the packed package installs, and its entry points and types work",
+    showsInFull: "the docstrings of public types",
     seconds: 70,
     tests: { folder: "test/package" },
-    onlyNightly: ["public-api"],
+    filesOfFullRun: ["public-api"],
   },
   {
     name: "guide",
@@ -388,16 +393,18 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "user-projects",
-    shows: "the guide's examples run as printed, and other people's npm packages work with ours",
+    shows: "other people's tools and npm packages work with ours",
+    showsInFull: "the guide's examples run as printed",
     seconds: 120,
     tests: { folder: "test/user-projects" },
   },
   {
     name: "deployments",
-    shows: "the images, the compose files and the Helm chart work and keep their data",
+    shows: "Helm, Kubernetes and Compose accept our files",
+    showsInFull: "the images run, and keep their data",
     seconds: 90,
     tests: { folder: "test/deployments" },
-    onlyNightly: ["deployments"],
+    filesOfFullRun: ["deployments"],
   },
   {
     name: "kubernetes",

@@ -62,10 +62,10 @@ function shardOfTests({ shard }: Extent): Shard {
 
 /** Like `selectionOf`, without the files that do not have their turn. */
 function selectionInTurn(check: TestCheck, extent: Extent): string[] {
-  const { tests, inTurns = [], onlyNightly = [] } = check;
+  const { tests, inTurns = [], filesOfFullRun = [] } = check;
   const due = shardOf(inTurns, shardOfTests(extent));
   const waiting = inTurns.filter((name) => !due.includes(name));
-  const leftOut = [...waiting, ...(extent.isNightly ? [] : onlyNightly)].map(
+  const leftOut = [...waiting, ...(extent.shard.count === 1 ? [] : filesOfFullRun)].map(
     (name) => `${name}.test.ts`,
   );
   if (leftOut.length === 0 || !("folder" in tests)) return selectionOf(check);

@@ -96,11 +96,10 @@ function stagesOf({ stage }: Options): (readonly Check[])[] {
 function list(options: Options): number {
   const rows = stagesOf(options)
     .flat()
-    .map(({ name, seconds, shows, isOnlyNightly }) => [
-      name,
-      `${seconds} s`,
-      isOnlyNightly ? `${shows} (only with --nightly)` : shows,
-    ]);
+    .map(({ name, seconds, shows, showsInFull, isOnlyNightly }) => {
+      const inFull = showsInFull === undefined ? "" : ` (with --shard 1/1 also: ${showsInFull})`;
+      return [name, `${seconds} s`, shows + (isOnlyNightly ? " (only with --nightly)" : inFull)];
+    });
   console.log(formatTable(rows, { right: [1] }).join("\n"));
 
   console.error("\nnpm run check -- NAME runs one. The times are for one core, without --nightly.");

@@ -37,7 +37,7 @@ test("npm test and npm run check together run each test file once", () => {
 });
 
 const CHECKS_IN_PARTS = CHECKS.filter(
-  (check): check is TestCheck => "inTurns" in check || "onlyNightly" in check,
+  (check): check is TestCheck => "inTurns" in check || "filesOfFullRun" in check,
 );
 
 test.for(CHECKS_IN_PARTS)("$name leaves out only the files that it names", (check) => {
@@ -51,9 +51,9 @@ test.for(CHECKS_IN_PARTS)("$name leaves out only the files that it names", (chec
   const never = files.filter((path) => runs.every((args) => !args.includes(path)));
   const notAlways = files.filter((path) => runs.some((args) => !args.includes(path)));
 
-  const { inTurns = [], onlyNightly = [] } = check;
-  expect(names(never)).toEqual(onlyNightly.toSorted());
-  expect(names(notAlways)).toEqual([...inTurns, ...onlyNightly].sort());
+  const { inTurns = [], filesOfFullRun = [] } = check;
+  expect(names(never)).toEqual(filesOfFullRun.toSorted());
+  expect(names(notAlways)).toEqual([...inTurns, ...filesOfFullRun].sort());
 });
 
 test.for(CHECKS_IN_PARTS)("the nightly run takes all files of $name", (check) => {
@@ -95,7 +95,7 @@ const FOLDERS = CHECKS.flatMap((check) => {
 
 test.for(FOLDERS)("$name has a folder of that name, which docs/testing.md names", (check) => {
   const rows = repository.get("docs/testing.md")!.split("\n");
-  const row = rows.find((line) => line.startsWith(`| \`${check.name}\``));
+  const row = rows.findLast((line) => line.startsWith(`| \`${check.name}\``));
 
   expect(check.folder.split("/").at(-1)).toBe(check.name);
   expect(row).toContain(`](../${check.folder})`);

@@ -134,7 +134,7 @@ export function detailSvg(placed: Placed, title: string, options: DetailOptions 
       )}
       {placed.edges.map(label)}
       {hasStaleCoverage && (
-        <text class="guard" x={BOX_PADDING} y={placed.height + LINE_HEIGHT}>
+        <text class="note" x={BOX_PADDING} y={placed.height + LINE_HEIGHT}>
           The dots that show coverage are {STALE_COVERAGE}.
         </text>
       )}

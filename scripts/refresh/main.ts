@@ -1,13 +1,17 @@
 /**
- * `npm run refresh`: generates the committed files that take minutes or need other programs. No test
- * requires them to be up to date, so a change need not wait for them. A release refreshes them.
+ * `npm run refresh`: generates the committed files that take minutes or need other programs. No
+ * test requires them to be up to date, so a change need not wait for them. A release refreshes
+ * them.
  */
 import { Argument } from "@commander-js/extra-typings";
 import { execa, execaNode } from "execa";
 import { chromium } from "playwright-core";
 import { ensureBuilt, inCheckout } from "../../harness/checkout.ts";
+import { charts } from "../../spec/charts.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import { COVERAGE_FILE, CoverageData, coverageOf } from "../diagrams/coverage.ts";
 import { PICTURES, type Picture, pathOf } from "./pictures.ts";
 
 interface Artifact {
@@ -100,6 +104,11 @@ async function take(picture: Picture): Promise<boolean> {
   // New coverage data makes the built pages stale.
   ensureBuilt("pages");
 
+  if (picture.name === "charts" && hasStaleCoverage()) {
+    console.log("The picture would show stale coverage. First run: npm run refresh -- coverage");
+    return false;
+  }
+
   const browser = await chromium.launch({ executablePath: await pathOfProgram("chromium") });
   try {
     await picture.take(await browser.newPage(), pathOf(picture));
@@ -107,6 +116,11 @@ async function take(picture: Picture): Promise<boolean> {
   } finally {
     await browser.close();
   }
+}
+
+function hasStaleCoverage(): boolean {
+  const data = readJsonFile(CoverageData, COVERAGE_FILE);
+  return charts.some(({ machine }) => coverageOf(data, machine).isStale);
 }
 
 /** "" if the program is not installed. */

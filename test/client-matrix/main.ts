@@ -1,6 +1,7 @@
 /**
- * `npm run check -- client-matrix`: checks that real client libraries work, and are answered in time, with
- * each pair of the features that a deployment can switch on. README.md describes the parts.
+ * `npm run check -- client-matrix`: checks that real client libraries work, and are answered in
+ * time, with each pair of the features that a deployment can switch on. README.md describes the
+ * parts.
  */
 
 import { mkdtempSync, rmSync } from "node:fs";

@@ -1,6 +1,6 @@
 /**
- * `npm run check -- fault-injection`: runs the project's main job, a fault run and its check, with the very
- * line that the README prints.
+ * `npm run check -- fault-injection`: runs the project's main job, a fault run and its check, with
+ * the very line that the README prints.
  */
 import { readFileSync } from "node:fs";
 import { Argument } from "@commander-js/extra-typings";

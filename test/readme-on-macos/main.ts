@@ -1,6 +1,6 @@
 /**
- * `npm run check -- readme-on-macos`: the commands of the README, as a developer with a Mac would run them:
- * in a download without .git, and as an ordinary user. On Linux, the Mac is emulated
+ * `npm run check -- readme-on-macos`: the commands of the README, as a developer with a Mac would
+ * run them: in a download without .git, and as an ordinary user. On Linux, the Mac is emulated
  * (as-on-a-mac.ts). The developer's settings are not ours either: a German locale, a time zone far
  * from UTC, and a git that checks out text with CRLF.
  */

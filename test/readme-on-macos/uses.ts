@@ -1,4 +1,6 @@
-/** The commands of the README that `npm run check -- readme-on-macos` runs. $PORT is a free port. */
+/**
+ * The commands of the README that `npm run check -- readme-on-macos` runs. $PORT is a free port.
+ */
 
 export interface Use {
   /** A line for the shell, which must succeed. */

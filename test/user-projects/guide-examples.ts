@@ -2,7 +2,8 @@
  * The tests that run the guide's examples as they are printed: each in a process of its own, and
  * as several processes where its text speaks of several.
  *
- * user-projects.test.ts declares these tests, because only one file at a time can build the packages.
+ * user-projects.test.ts declares these tests, because only one file at a time can build the
+ * packages.
  */
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { kazooPython, unless } from "../../harness/processes/installed.ts";

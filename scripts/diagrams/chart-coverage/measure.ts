@@ -6,8 +6,8 @@
  * - path: generated tests, replayed on real objects (model-tests/model-based);
  * - model: the model checker, within small bounds (the same counts as `npm run check -- models NAME
  *   --coverage FILE`);
- * - walk: random walks of the charts alone (model-tests/conformance/compiled-charts), with payloads that did
- *   not occur in a run.
+ * - walk: random walks of the charts alone (model-tests/conformance/compiled-charts), with payloads
+ *   that did not occur in a run.
  */
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";

@@ -41,7 +41,9 @@ export function objectionsTo(
   });
 }
 
-/** The names of the transitions whose entries are wanted, such as `"closing WRITE#0" in session`. */
+/**
+ * The names of the transitions whose entries are wanted, such as `"closing WRITE#0" in session`.
+ */
 function transitionsIn<Entry>(
   table: Readonly<Record<string, Readonly<Record<string, Entry>>>>,
   isWanted: (entry: Entry) => boolean,

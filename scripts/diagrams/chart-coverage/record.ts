@@ -21,8 +21,8 @@ function say(line: string): void {
 }
 
 /**
- * Takes some minutes of CPU time. Returns whether exactly those transitions that no check takes have
- * a reason.
+ * Takes some minutes of CPU time. Returns whether exactly those transitions that no check takes
+ * have a reason.
  */
 export async function recordCoverage(): Promise<boolean> {
   const charts = await measure({
