@@ -12,6 +12,7 @@
  * draws changes the run of every seed.
  */
 
+import { KEEPER, MIXES, TOPIC_NAMES } from "../../harness/requests/request-source.ts";
 import { BIT_ROT } from "../../linearizability/nemeses/damage.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
@@ -25,7 +26,6 @@ import {
   ORDINARY_OPERATIONS,
   RECONFIGS,
 } from "./operations.ts";
-import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 import {
   AIMABLE,
   ENDINGS,

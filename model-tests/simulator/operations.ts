@@ -9,6 +9,7 @@
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
 import type { Heal, Route } from "../../harness/processes/testbed.ts";
+import type { RequestSource } from "../../harness/requests/request-source.ts";
 import type { Request } from "../../harness/wire/messages.ts";
 import { noticedDamage } from "../../linearizability/nemeses/damage.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
@@ -21,7 +22,6 @@ import { exposition } from "../../src/server/admin/exposition.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import { exportedMetrics } from "../../src/server/admin/metrics.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { RequestSource } from "./requests.ts";
 import type { SecondEnsemble } from "./second-ensemble.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";

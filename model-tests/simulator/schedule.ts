@@ -13,11 +13,11 @@ import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { STATES } from "./coverage.ts";
 // The server's modules register their thresholds when they are loaded.
 import "../../src/server/server.ts";
+import { KEEPER, MIXES, TOPIC_NAMES } from "../../harness/requests/request-source.ts";
 import { NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { Groups, settingsOfGroups } from "./groups.ts";
 import { OPERATIONS } from "./operations.ts";
-import { KEEPER, MIXES, TOPIC_NAMES } from "./requests.ts";
 
 /**
  * A leader sends a snapshot where it would read its log, as it does if the missing txns are many.

@@ -7,6 +7,7 @@
 
 import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
+import { RequestSource } from "../../harness/requests/request-source.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
 import { serverLogOf } from "../../linearizability/checker/replay/logs/server-log.ts";
 import { logOf } from "../../linearizability/checker/self-test/txns.ts";
@@ -40,7 +41,6 @@ import {
   ORDINARY_OPERATIONS,
 } from "./operations.ts";
 import type { Failure } from "./oracle/rules.ts";
-import { RequestSource } from "./requests.ts";
 import {
   FEATURES,
   FUZZY_SNAPSHOTS,

@@ -5,6 +5,7 @@
  * those at the server's socket.
  */
 
+import type { RequestSource } from "../../harness/requests/request-source.ts";
 import { type Request, writeRequest } from "../../harness/wire/messages.ts";
 import {
   type ConnectFields,
@@ -17,7 +18,6 @@ import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import type { ConnectResponse, RecordOf } from "../../src/common/protocol/records.ts";
 import type { Stream } from "../../src/testing/host/network.ts";
 import type { Random } from "../../src/testing/random.ts";
-import type { RequestSource } from "./requests.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import { PORTS } from "./simulated-routes.ts";
 

@@ -6,7 +6,9 @@
  * `Version`), from which this class computes what the server must have sent. `verdict.require`
  * names the rules, which rules.ts explains.
  */
-import { createHash } from "node:crypto";
+
+import type { Answer } from "../../../harness/requests/expected-writes.ts";
+import { digestOf } from "../../../harness/requests/request-source.ts";
 import { isWrite, type Request } from "../../../harness/wire/messages.ts";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
@@ -31,14 +33,7 @@ import {
 import { Frames } from "./frames.ts";
 import { type ConnectionContext, Handshake } from "./handshake.ts";
 import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
-import {
-  type Answer,
-  difference,
-  formatValue,
-  isTaken,
-  readAnswer,
-  readRequest,
-} from "./messages.ts";
+import { difference, formatValue, isTaken, readAnswer, readRequest } from "./messages.ts";
 
 /** A watch event that the server owes to the client. */
 interface DueEvent extends Change {
@@ -607,10 +602,6 @@ export class Conversation {
     return version!;
   }
 }
-
-/** The id that stands in an ACL for the login `user:password`. */
-export const digestOf = (login: string): string =>
-  `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
 
 /** The client's identities after a login; null if the login must fail. */
 function loggedIn(

@@ -5,6 +5,8 @@
  */
 
 import { bytesOf } from "../../../harness/fixtures/model-txns.ts";
+import type { Answer } from "../../../harness/requests/expected-writes.ts";
+import { keeperChangeOf } from "../../../harness/requests/expected-writes.ts";
 import type { Op, Request } from "../../../harness/wire/messages.ts";
 import { filteredChildren, readableDescendants, writesFor } from "../../../spec/models/keeper.ts";
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
@@ -15,8 +17,7 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH, type KeeperRead } from "../../../src/common/protocol/keeper.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
-import { keeperChangeOf } from "./expected-writes.ts";
-import { ANYTHING, type Answer } from "./messages.ts";
+import { ANYTHING } from "./messages.ts";
 
 /** The state in which a request is answered. */
 export interface Reader {

@@ -4,6 +4,7 @@
  * times are virtual, in milliseconds.
  */
 
+import type { Expectation } from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
@@ -17,7 +18,6 @@ import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { Refinement } from "../../refinement/refinement.ts";
-import type { Expectation } from "./expected-writes.ts";
 import { formatValue } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
 import type { SignOfLife, SignsOfLife } from "./signs-of-life.ts";

@@ -7,9 +7,16 @@
  * keeps its session's order. `verdict.require` names the rules, which rules.ts explains.
  */
 
+import {
+  applied,
+  type Expectation,
+  expectedWrite,
+  refused,
+  textOf,
+} from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
 import { listsOwned } from "../../../linearizability/checker/replay/answers/lists.ts";
-import { textOf, writeOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
+import { writeOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -18,7 +25,6 @@ import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Server } from "../../../src/server/server.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
-import { applied, type Expectation, expectedWrite, refused } from "./expected-writes.ts";
 import {
   type Call,
   describeCall,

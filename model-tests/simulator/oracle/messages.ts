@@ -14,9 +14,6 @@ import type { RecordOf } from "../../../src/common/protocol/records.ts";
 
 const MAX_SHOWN_ITEMS = 8;
 
-/** An error code, or the record of a success. */
-export type Answer = number | object;
-
 /** Stands for a part of an answer that differs from server to server. */
 export const ANYTHING = Symbol("anything");
 

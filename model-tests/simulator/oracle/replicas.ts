@@ -4,7 +4,7 @@
  * null if there is none.
  */
 
-import { textOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
+import { textOf } from "../../../harness/requests/expected-writes.ts";
 import type { ModelNode, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { FourLetterWords } from "../../../src/server/admin/four-letter-words.ts";

@@ -6,7 +6,7 @@
  * The server's loader is not used here: it is under test, and it fixes what it reads.
  */
 import { gunzipSync } from "node:zlib";
-import { textOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
+import { textOf } from "../../../harness/requests/expected-writes.ts";
 import type { ModelNode } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { buffer, long, sessionId } from "../../../src/common/protocol/jute/fields.ts";

@@ -64,9 +64,6 @@ function modeOf(mode: ModeName, ttlMs = 0): CreateMode {
 /** Turns the bytes of a znode into the text that the reference tree holds for them. */
 type Decode = (data: Buffer | null) => string | null;
 
-/** The bytes as UTF-8, however many they are. A history has hashes of long values instead. */
-export const textOf: Decode = (data) => (data === null ? null : data.toString("utf8"));
-
 /** The write that a txn has performed, without conditions on versions; null for an error. */
 export function writeOf(txn: Txn, decode: Decode = recordedValue): Write | null {
   const { body } = txn;

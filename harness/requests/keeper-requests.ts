@@ -1,16 +1,16 @@
 /**
  * Generates the requests that ClickHouse Keeper adds to the protocol, for runs with
- * `zoetrope.keeperExtensions`. They use the paths of the run's other requests (requests.ts), so
+ * `zoetrope.keeperExtensions`. They use the paths of the run's other requests (request-source.ts), so
  * that both kinds meet.
  */
 
-import type { Op, Request } from "../../harness/wire/messages.ts";
-import { ANY_STAT, OPEN } from "../../harness/wire/raw-requests.ts";
 import type { ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { ExpectedStat, KeeperChange, KeeperRead } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
+import type { Op, Request } from "../wire/messages.ts";
+import { ANY_STAT, OPEN } from "../wire/raw-requests.ts";
 
 /** What these requests need of the run's `RequestSource`, where each member is explained. */
 export interface Draws {
@@ -18,7 +18,7 @@ export interface Draws {
   readonly rarely: boolean;
   readonly tree: ZnodeTree;
   some<T>(max: number, draw: () => T): T[];
-  path(): string;
+  changeable(): string;
   existing(): string;
   version(path: string): number;
   read<Type extends number>(type: Type): { type: Type; path: string; watch: boolean };
@@ -82,7 +82,7 @@ function singleRequest(draw: Draws): Request {
 function change(draw: Draws): KeeperChange {
   const { random } = draw;
   const kind = random.weighted({ create: 6, remove: 2, tryRemove: 2, notExists: 1, stat: 2 });
-  const path = draw.rarely ? `${draw.path()}/` : draw.path();
+  const path = draw.rarely ? `${draw.changeable()}/` : draw.changeable();
 
   switch (kind) {
     case "create": {

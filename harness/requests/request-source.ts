@@ -1,26 +1,24 @@
 /**
- * Generates the requests of the simulator's clients. It looks at the oracle's reference tree, so
- * that most requests name nodes that exist. Each path is near the one before, so that requests meet
- * writes that are not committed yet.
+ * Generates the requests of the clients in the simulator and in fault runs. It looks at a reference
+ * tree, so that most requests name nodes that exist. Each path is near the one before, so that
+ * requests meet writes that are not committed yet.
  *
  * Each run has its own kinds of requests, names and sizes (swarm testing: Groce et al., ISSTA
  * 2012). A value that occurs several times in a list is drawn more often.
  */
 
-import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
-import type { Op, Request } from "../../harness/wire/messages.ts";
-import { OPEN } from "../../linearizability/checker/replay/requests/model-writes.ts";
+import { createHash } from "node:crypto";
 import { parentOf, QUOTAS, ZnodeTree } from "../../spec/models/znode-tree.ts";
 import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
+import { SUPER_LOGIN } from "../processes/super-user.ts";
+import type { Op, Request } from "../wire/messages.ts";
+import { OPEN } from "../wire/raw-requests.ts";
+import { expectedWrite } from "./expected-writes.ts";
 import { keeperRequests } from "./keeper-requests.ts";
-import { digestOf } from "./oracle/conversation.ts";
-import { expectedWrite } from "./oracle/expected-writes.ts";
-import type { Version } from "./oracle/facts.ts";
-import type { Ledger } from "./oracle/ledger.ts";
 
 /**
  * The mixes of requests. "simple" has mostly writes that succeed; "varied" has every kind of
@@ -29,11 +27,15 @@ import type { Ledger } from "./oracle/ledger.ts";
 export const MIXES = ["simple", "varied", "large"] as const;
 export type Mix = (typeof MIXES)[number];
 
-/** The feature (schedule.ts) with which clients also send the requests of ClickHouse Keeper. */
+/** The simulator's feature with which clients also send the requests of ClickHouse Keeper. */
 export const KEEPER = "Keeper's extensions";
 
 /** Credentials for the digest scheme, as `user:password`. */
 const LOGINS = ["ann:1", "ann:2", "bob:a:b", "super:guess", "eve"];
+
+/** The id that stands in an ACL for the login `user:password`. */
+export const digestOf = (login: string): string =>
+  `${login.split(":")[0]}:${createHash("sha1").update(login).digest("base64")}`;
 
 /** The identities to which ACLs grant permissions, as `scheme:id`. */
 const HOLDERS = [
@@ -95,7 +97,7 @@ const KINDS = {
   getChildren: (draw) => draw.read(draw.random.pick([OpCode.getChildren, OpCode.getChildren2])),
   setACL: (draw) => {
     const path = draw.existing();
-    return path === "/"
+    return draw.isRoot(path)
       ? []
       : { type: OpCode.setACL, path, acl: draw.acl(), version: draw.version(path, "aversion") };
   },
@@ -189,10 +191,11 @@ const TOPICS: Readonly<Record<string, { weights: Weights; flags: number[] }>> = 
   containers: { weights: { setData: 5 }, flags: [4, 4, 5, 5, 5] },
 };
 export const TOPIC_NAMES = Object.keys(TOPICS);
-type Weights = Partial<Record<keyof typeof KINDS, number>>;
+export type KindName = keyof typeof KINDS;
+type Weights = Partial<Record<KindName, number>>;
 
 /** The circumstances of an assumed write: no session or permission stands in its way. */
-const ANYBODY = {
+export const ANYBODY = {
   session: 1n as SessionId,
   zxid: 0,
   time: 0,
@@ -203,20 +206,40 @@ const ANYBODY = {
 /** A caller for assumed writes: ACLs do not apply to it, but quotas do. */
 const WITHIN_QUOTAS = { ids: [], skipAcl: true, enforceQuota: true };
 
-/** The fields of a schedule that decide its requests. */
+/** What decides the requests. A schedule of the simulator has the first five fields. */
 interface RequestOptions {
   readonly seed: number;
   readonly mix: Mix;
   readonly topic?: string | undefined;
-  readonly operations: readonly string[];
+  readonly operations?: readonly string[];
   readonly features: readonly string[];
+
+  /** The node below which all paths are; default: "/". It must exist, and is never deleted. */
+  readonly root?: string;
+
+  /** Kinds of requests that are not drawn. Without setACL, all nodes are open to everybody. */
+  readonly without?: readonly KindName[];
+}
+
+/** What is known of the servers' tree. A version is replaced whenever its tree changes. */
+export interface Versions {
+  /** After the last proposed txn. */
+  readonly latest: Version;
+
+  /** After the last committed txn. */
+  readonly committed: Version;
+}
+
+interface Version {
+  readonly tree: ZnodeTree;
 }
 
 /** Draws the requests of one run, for all of its clients. */
 export class RequestSource {
   /** The random numbers of the current call of `next`. */
   random: Random;
-  readonly #ledger: Ledger;
+  readonly #versions: Versions;
+  readonly #root: string;
   readonly #mix: Mix;
 
   // What this run has drawn once, and uses for all of its requests.
@@ -230,8 +253,8 @@ export class RequestSource {
   #tree = new ZnodeTree();
   #base: Version | null = null;
 
-  #lastPath = "/";
-  #lastWatched = "/";
+  #lastPath: string;
+  #lastWatched: string;
 
   /** Whether clients set quotas as soon as they connect, so that even a short run has some. */
   readonly #beginsWithQuotas: boolean;
@@ -239,10 +262,10 @@ export class RequestSource {
   /** The share of the requests that are Keeper's. */
   readonly #keeperShare: number;
 
-  constructor(
-    { seed, mix, topic: topicName, operations, features }: RequestOptions,
-    ledger: Ledger,
-  ) {
+  constructor(options: RequestOptions, versions: Versions) {
+    const { seed, mix, topic: topicName, operations = [], features } = options;
+    const { root = "/", without = [] } = options;
+
     const random = Random.of(seed, "requests");
     const chosen = Object.keys(KINDS).map((kind) => [
       kind,
@@ -253,7 +276,10 @@ export class RequestSource {
     const topic = TOPICS[topicName ?? drawnTopic]!;
 
     this.random = random;
-    this.#ledger = ledger;
+    this.#versions = versions;
+    this.#root = root;
+    this.#lastPath = root;
+    this.#lastWatched = root;
     this.#mix = mix;
     this.#beginsWithQuotas = topicName === "quotas";
 
@@ -274,6 +300,7 @@ export class RequestSource {
             setData: random.int(1, 4),
             ...topic.weights,
           };
+    for (const kind of without) delete this.#weights[kind];
 
     this.#names = random.pick([
       ["a"],
@@ -299,7 +326,7 @@ export class RequestSource {
           ...HOLDERS.filter(() => random.chance(0.15)),
         ]
       : [];
-    this.#depth = random.int(2, 4);
+    this.#depth = random.int(2, 4) + this.#prefix.split("/").length - 1;
 
     const usesKeeper = features.includes(KEEPER) && mix !== "simple";
     this.#keeperShare = usesKeeper ? random.pick([0.2, 0.6]) : 0;
@@ -308,6 +335,20 @@ export class RequestSource {
   /** The tree as it will probably be when the next request arrives. */
   get tree(): ZnodeTree {
     return this.#tree;
+  }
+
+  /** What all paths below the root begin with, before a slash. */
+  get #prefix(): string {
+    return this.#root === "/" ? "" : this.#root;
+  }
+
+  isRoot(path: string): boolean {
+    return path === this.#root;
+  }
+
+  /** Draws the path of a node that may be created or deleted. It need not exist. */
+  changeable(): string {
+    return this.#withinRoot(this.path());
   }
 
   /** Draws at least one request. */
@@ -324,6 +365,14 @@ export class RequestSource {
   write(random: Random): Request {
     this.#begin(random);
     return this.assume(this[random.pick(["create", "delete", "setData"] as const)]());
+  }
+
+  /** Draws a sync, and a read that must see all that was acknowledged before it. */
+  syncedRead(random: Random): Request[] {
+    this.#begin(random);
+
+    const read = this.read(random.pick([OpCode.getData, OpCode.exists, OpCode.getChildren2]));
+    return [{ type: OpCode.sync, path: read.path }, read];
   }
 
   /** Draws what a client sends first on a new connection: perhaps a login, perhaps requests. */
@@ -358,13 +407,11 @@ export class RequestSource {
     const near = random.weighted({ same: 5, parent: 2, child: 3, any: 2 });
 
     if (near === "parent") {
-      this.#lastPath = parentOf(this.#lastPath);
-    } else if (near === "child" || (near === "same" && this.#lastPath === "/")) {
+      if (!this.isRoot(this.#lastPath)) this.#lastPath = parentOf(this.#lastPath);
+    } else if (near === "child" || (near === "same" && this.isRoot(this.#lastPath))) {
       this.#lastPath = this.#below(this.#lastPath);
     } else if (near === "any") {
-      this.#lastPath = random.pick(
-        [...this.#tree.nodes.keys()].filter((path) => !/^\/zookeeper\b/.test(path)),
-      );
+      this.#lastPath = random.pick(this.#nodes().filter((path) => !/^\/zookeeper\b/.test(path)));
     }
     return this.#lastPath;
   }
@@ -382,14 +429,15 @@ export class RequestSource {
 
   /** Draws a zxid for setWatches: a last change of the watched node, or the zxid before it. */
   zxid(): Zxid {
-    const { mzxid = 0, pzxid = 0 } = this.#ledger.committed.tree.nodes.get(this.#lastWatched) ?? {};
+    const { mzxid = 0, pzxid = 0 } =
+      this.#versions.committed.tree.nodes.get(this.#lastWatched) ?? {};
     return Math.max(0, this.random.pick([mzxid, pzxid]) - this.random.below(2)) as Zxid;
   }
 
   /** Draws the version that a write expects: mostly -1 (any), otherwise about the right one. */
   version(path: string, field: "version" | "aversion" = "version"): number {
     if (this.#mix === "simple" || this.random.chance(0.7)) return -1;
-    const { tree } = this.random.pick([this.#ledger.latest, this.#ledger.committed]);
+    const { tree } = this.random.pick([this.#versions.latest, this.#versions.committed]);
     return (tree.nodes.get(path)?.[field] ?? 0) + this.random.pick([0, 0, 0, 1]);
   }
 
@@ -414,7 +462,7 @@ export class RequestSource {
 
   read<Type extends number>(type: Type): { type: Type; path: string; watch: boolean } {
     const watch = this.random.chance(0.6);
-    const path = this.rarely ? this.random.pick([...this.#tree.nodes.keys()]) : this.existing();
+    const path = this.rarely ? this.random.pick(this.#nodes()) : this.existing();
     if (watch) this.#lastWatched = path;
     return { type, path, watch };
   }
@@ -432,7 +480,7 @@ export class RequestSource {
     const isSequential = SEQUENTIAL_FLAGS.includes(flags);
     const canBeCreated = (path: string) =>
       (!nodes.has(path) || isSequential) && nodes.has(parentOf(path));
-    const path = this.#rarelyInvalid(this.#prefer(canBeCreated));
+    const path = this.#rarelyInvalid(this.#withinRoot(this.#prefer(canBeCreated)));
 
     const acl = random.chance(0.5) ? OPEN : this.acl();
     const fields = {
@@ -454,9 +502,12 @@ export class RequestSource {
   }
 
   delete(): OpOf<typeof OpCode.delete> {
-    const isLeaf = (path: string) => this.#tree.nodes.get(path)?.children.size === 0;
-    const path = this.#rarelyInvalid(this.#prefer(isLeaf));
-    return { type: OpCode.delete, path: this.rarely ? QUOTAS : path, version: this.version(path) };
+    const isLeaf = (path: string) =>
+      this.#tree.nodes.get(path)?.children.size === 0 && !this.isRoot(path);
+    const path = this.#rarelyInvalid(this.#withinRoot(this.#prefer(isLeaf)));
+
+    const isOfServers = this.rarely && this.isRoot("/");
+    return { type: OpCode.delete, path: isOfServers ? QUOTAS : path, version: this.version(path) };
   }
 
   setData(): OpOf<typeof OpCode.setData> {
@@ -470,7 +521,8 @@ export class RequestSource {
     const parent = this.existing();
     const leaves = this.#tree
       .subtree(parent)
-      .filter((path) => /\d$/.test(path) && this.#tree.children(path).length === 0);
+      .filter((path) => /\d$/.test(path) && this.#tree.children(path).length === 0)
+      .filter((path) => !this.isRoot(path));
 
     if (leaves.length > 8 || this.#tree.nodes.size > 100) {
       return leaves
@@ -493,7 +545,8 @@ export class RequestSource {
   /** Sets, changes or removes the quota of a child of the root, as zkCli does. */
   quota(): Request {
     const { random } = this;
-    const top = `${QUOTAS}/${random.pick(this.#names.filter((name) => name !== "zookeeper"))}`;
+    const name = random.pick(this.#names.filter((other) => other !== "zookeeper"));
+    const top = `${QUOTAS}${this.#prefix}/${name}`;
     const paths = [top, `${top}/zookeeper_limits`, `${top}/zookeeper_stats`];
     const count = random.pick([-1, random.int(0, 6)]);
     const bytes = random.pick([-1, random.int(0, 60), random.int(20, 200)]);
@@ -534,7 +587,7 @@ export class RequestSource {
   #begin(random: Random): void {
     this.random = random;
 
-    const { latest } = this.#ledger;
+    const { latest } = this.#versions;
     if (latest !== this.#base) {
       this.#base = latest;
       this.#tree = latest.tree;
@@ -556,6 +609,19 @@ export class RequestSource {
     return `${parent === "/" ? "" : parent}/${this.random.pick(this.#names)}`;
   }
 
+  /** The root and all nodes below it. */
+  #nodes(): string[] {
+    return [...this.#tree.nodes.keys()].filter((path) => `${path}/`.startsWith(`${this.#prefix}/`));
+  }
+
+  /**
+   * For a create or a delete, which would change the root's parent. With a slash behind it, the root
+   * is an invalid path, unless a sequence number follows.
+   */
+  #withinRoot(path: string): string {
+    return this.isRoot(path) ? `${this.#prefix}/` : path;
+  }
+
   #rarelyInvalid(path: string): string {
     return this.rarely ? path + this.random.pick(INVALID_ENDS) : path;
   }
@@ -563,7 +629,7 @@ export class RequestSource {
   /** The largest value that the quota of this path allows there; null without such a limit. */
   #bytesWithinQuota(path: string): number | null {
     const textAt = (at: string) => this.#tree.nodes.get(at)?.data ?? "";
-    const quota = `${QUOTAS}/${path.split("/")[1]}`;
+    const quota = `${QUOTAS}${this.#prefix}/${path.slice(this.#prefix.length).split("/")[1]}`;
     const limit = /byteHardLimit=(\d+)/.exec(textAt(`${quota}/zookeeper_limits`));
     const used = /bytes=(\d+)/.exec(textAt(`${quota}/zookeeper_stats`));
     if (limit === null || used === null) return null;

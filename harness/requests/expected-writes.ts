@@ -1,12 +1,10 @@
 /**
  * Computes what a write must do: its txn, its answer, and the tree after it. The simulator's oracle
- * compares each proposed txn with this. The source is the reference tree (spec/models), a simple
- * model of the znodes.
+ * compares each proposed txn with this, and the generator of requests predicts the tree with it. The
+ * source is the reference tree (spec/models), a simple model of the znodes.
  */
 
-import type { Op, Request } from "../../../harness/wire/messages.ts";
-import { textOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
-import { type KeeperChange as ModelChange, writesFor } from "../../../spec/models/keeper.ts";
+import { type KeeperChange as ModelChange, writesFor } from "../../spec/models/keeper.ts";
 import type {
   Change,
   CreateMode,
@@ -14,13 +12,19 @@ import type {
   SubWrite,
   Write,
   ZnodeTree,
-} from "../../../spec/models/znode-tree.ts";
-import { parentOf } from "../../../spec/models/znode-tree.ts";
-import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
-import { isKeeperChange, type KeeperChange } from "../../../src/common/protocol/keeper.ts";
-import type { MultiOp } from "../../../src/common/protocol/multi.ts";
-import { CreateFlags, KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
-import type { Answer } from "./messages.ts";
+} from "../../spec/models/znode-tree.ts";
+import { parentOf } from "../../spec/models/znode-tree.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
+import { isKeeperChange, type KeeperChange } from "../../src/common/protocol/keeper.ts";
+import type { MultiOp } from "../../src/common/protocol/multi.ts";
+import { CreateFlags, KeeperOpCode, OpCode } from "../../src/common/protocol/opcodes.ts";
+import type { Op, Request } from "../wire/messages.ts";
+
+/** An error code, or the record of a success. */
+export type Answer = number | object;
+
+/** The bytes of a znode as the text that the reference tree holds for them. */
+export const textOf = (data: Buffer | null): string | null => data?.toString("utf8") ?? null;
 
 export interface Expectation {
   /** The tree after the write. */
