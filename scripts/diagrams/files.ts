@@ -66,8 +66,8 @@ export async function drawnChartData(data = readJsonFile(CoverageData, COVERAGE_
     const drawn = placed.map((layout) =>
       serializeLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
-    const { rule = "", opensWhole = false } = ANNOTATIONS[name] ?? {};
-    const about = { name, title, rule, opensWhole, role };
+    const { rule = "", opensWhole = false, closedAtFirst = [] } = ANNOTATIONS[name] ?? {};
+    const about = { name, title, rule, opensWhole, closedAtFirst, role };
     views.push({ ...about, group: chart.role, chart: chart.machine.id, layouts: drawn });
     layouts.set(name, placed);
   }
@@ -94,8 +94,8 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
 
   for (const { name, chart } of VIEWS) {
     const picture = withCaption(layouts.get(name)![0]!, ANNOTATIONS[name] ?? {});
-    const layout = serializeLayout(picture, chartData.charts[charts.indexOf(chart)] as Chart);
-    files.set(`${name}.svg`, overviewSvg(layout, name));
+    const described = chartData.charts[charts.indexOf(chart)] as Chart;
+    files.set(`${name}.svg`, overviewSvg(serializeLayout(picture, described), described, name));
   }
 
   const details = new Map<string, Placed>();

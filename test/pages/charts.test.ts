@@ -102,15 +102,35 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     }
   });
 
-  test.for(["election", "leader", "follower", "observer"])(
-    "opens the %s whole and legible on a laptop",
-    async (name) => {
+  test.for(["election", "leader"])("opens the %s whole and legible on a laptop", async (name) => {
+    await page.setViewportSize({ width: 1440, height: 800 });
+    await page.goto(`${INDEX}#${name}`);
+    await pane(name).waitFor();
+
+    await expect.poll(async () => (await drawing()).scale).toBeGreaterThan(0.85);
+    expect((await drawing()).bottom).toBeLessThan(801);
+  });
+
+  test.for([
+    ["follower", "following"],
+    ["observer", "observing"],
+  ])(
+    "opens the %s with its synchronization in sight, and scrolls to an opened box",
+    async ([name, role]) => {
       await page.setViewportSize({ width: 1440, height: 800 });
       await page.goto(`${INDEX}#${name}`);
-      await pane(name).waitFor();
+      const isInSight = async (label: string): Promise<boolean> => {
+        const { y, height } = (await button(label).boundingBox())!;
+        return y >= (await pane(name!).boundingBox())!.y && y + height <= 800;
+      };
 
       await expect.poll(async () => (await drawing()).scale).toBeGreaterThan(0.85);
-      expect((await drawing()).bottom).toBeLessThan(801);
+      expect(await isInSight(`${role}.synchronization.truncating`)).toBe(true);
+
+      await button(`Close ${role}.synchronization`).press("Enter");
+      await button(`Open ${role}.discovery`).press("Enter");
+      await button(`Open ${role}.synchronization`).press("Enter");
+      await expect.poll(() => isInSight(`${role}.synchronization.loggingHistory`)).toBe(true);
     },
   );
 
@@ -219,7 +239,6 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(`${INDEX}#follower`);
     const inner = button("following.synchronization.awaitingPlan");
 
-    await button("Open following.synchronization").click();
     await inner.waitFor();
     await button("Fit").click();
     await button("Close following.synchronization").click();
@@ -271,7 +290,6 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("a search opens the box that hides its state", async () => {
     await page.goto(`${INDEX}#follower`);
-    await button("Open following.synchronization").press("Enter");
     await button("Close following.synchronization").press("Enter");
     await page.getByLabel("Search").fill("awaitingUpToDate");
     await page.keyboard.press("Enter");

@@ -56,6 +56,9 @@ export interface Annotations {
   /** Whether the viewer makes it fit on the screen at first, and closes boxes if it must. */
   readonly opensWhole?: true;
 
+  /** The boxes that the viewer closes at first, if it must not choose them by their size. */
+  readonly closedAtFirst?: readonly string[];
+
   /** The name of a similar view. Whatever differs from that view is marked. */
   readonly comparedWith?: string;
 }
@@ -114,6 +117,9 @@ const LEADER: Annotations = {
 function learner(role: "following" | "observing") {
   return {
     opensWhole: true,
+
+    // Most of discovery is about retrying the connection. DIFF, TRUNC and SNAP matter more.
+    closedAtFirst: [`${role}.discovery`],
     normalWay: [
       "looking",
       `${role}.discovery.connecting`,

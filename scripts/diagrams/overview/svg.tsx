@@ -3,12 +3,15 @@
  * viewer uses. The picture is light or dark, as the reader's system prefers.
  */
 import { renderToString } from "preact-render-to-string";
-import type { Layout } from "../../../src/web/viewer/chart-data.ts";
+import type { Arrow, Chart, Layout } from "../../../src/web/viewer/chart-data.ts";
 import { PICTURE_STYLE, Picture } from "../../../src/web/viewer/picture.tsx";
 import { inLines } from "../svg.tsx";
 
-export function overviewSvg(layout: Layout, title: string): string {
+export function overviewSvg(layout: Layout, chart: Chart, title: string): string {
   const { width, height } = layout;
+
+  // The report of a fault run colours an arrow by the keys of its transitions.
+  const keysOf = ({ transitions }: Arrow) => transitions.map((at) => chart.transitions[at]!.key);
   const picture = (
     <svg
       xmlns="http://www.w3.org/2000/svg"
@@ -20,7 +23,7 @@ export function overviewSvg(layout: Layout, title: string): string {
     >
       <title>{title}</title>
       <style>{`.overview{color-scheme:light dark}${PICTURE_STYLE}`}</style>
-      <Picture layout={layout} />
+      <Picture layout={layout} keysOf={keysOf} />
     </svg>
   );
 

@@ -141,6 +141,8 @@ export interface View {
   readonly rule: string;
   /** Whether boxes are closed at first, as far as that is needed to show the whole chart. */
   readonly opensWhole: boolean;
+  /** If there are any, exactly these boxes are closed at first, even if the chart must scroll. */
+  readonly closedAtFirst: readonly string[];
   /** Heading under which it is listed. */
   readonly group: string;
   readonly chart: string;

@@ -64,7 +64,9 @@ export function revealing(closed: readonly string[], states: readonly string[]):
 }
 
 /** The boxes that are closed when a view is opened in a pane of its own. */
-export function closedAtFirst(view: View, { height }: Size): string[] {
+export function closedAtFirst(view: View, { height }: Size): readonly string[] {
+  if (view.closedAtFirst.length > 0) return view.closedAtFirst;
+
   // The width is left out, because it changes with the panel of details.
   const room = { width: Number.POSITIVE_INFINITY, height };
   return closedIn(view.opensWhole ? layoutShowing(view, [], room) : view.layouts[0]!);

@@ -65,6 +65,9 @@ export interface PaneProps {
 interface ManualChoice {
   readonly closed: readonly string[];
   readonly wanted: readonly string[];
+
+  /** The box that the reader has just opened. */
+  readonly opened?: string;
 }
 
 /** The action for each value of `KeyboardEvent.key`. */
@@ -72,6 +75,9 @@ type KeyActions = Readonly<Record<string, () => void>>;
 
 const ZOOM_STEP = 1.3;
 const PAN_PX = 60;
+
+/** The space that is left between an opened box and the edge of the pane. */
+const MARGIN_PX = 12;
 
 /** Draws one view of a chart, with buttons for zooming. */
 export function Pane({
@@ -137,14 +143,18 @@ export function Pane({
   const toggle = ({ path, shape }: Box): void => {
     if (canOpen(view, path)) {
       const others = closedIn(layout).filter((other) => other !== path);
-      setManual({ closed: shape === "closed" ? others : [...others, path], wanted });
+      setManual(
+        shape === "closed"
+          ? { closed: others, wanted, opened: path }
+          : { closed: [...others, path], wanted },
+      );
     } else {
       // The inside of a role has a view of its own, to which selecting an inner state leads.
       choose({ state: chart.states.find((state) => state.path === path)?.initial ?? path });
     }
   };
 
-  const { transform, keys, reveal, panBy } = useZoom(
+  const { transform, keys, reveal, revealWhole, panBy } = useZoom(
     svg,
     layout,
     room,
@@ -170,6 +180,11 @@ export function Pane({
     reveal(followed.area);
     if (showsAll) scrollIntoFrame(svg.current!, followed.area);
   }, [followed, room]);
+
+  useLayoutEffect(() => {
+    const opened = layout.boxes.find(({ path }) => path === manual?.opened);
+    if (opened !== undefined) revealWhole(opened.area);
+  }, [manual]);
 
   const drawn = new Set(
     layout.arrows.flatMap(({ transitions }) =>
@@ -370,6 +385,16 @@ function useZoom(
     );
   };
 
+  /** Scrolls as little as possible to show all of an area. Of one too tall, it shows the top. */
+  const revealWhole = ([, top, , height]: Area): void => {
+    const current = zoomTransform(svg.current!);
+    const spaceAbove = current.applyY(top) - MARGIN_PX;
+    const spaceBelow = room.height - current.applyY(top + height) - MARGIN_PX;
+
+    const shift = Math.max(-spaceAbove, Math.min(0, spaceBelow));
+    zoomer.translateBy(surface(), 0, shift / current.k);
+  };
+
   useLayoutEffect(() => {
     surface().call(zoomer).on("dblclick.zoom", null);
   }, [zoomer]);
@@ -390,7 +415,7 @@ function useZoom(
     ArrowUp: () => panBy(0, PAN_PX),
     ArrowDown: () => panBy(0, -PAN_PX),
   };
-  return { transform, keys, reveal, panBy };
+  return { transform, keys, reveal, revealWhole, panBy };
 }
 
 /** Attributes that make a part of the drawing a button. The space bar may have its own action. */

@@ -78,9 +78,13 @@ export interface Controls {
 export function Picture({
   layout,
   controls,
+  keysOf,
 }: {
   readonly layout: Layout;
   readonly controls?: Controls;
+
+  /** The keys of an arrow's transitions, if the picture is to have them as an attribute. */
+  readonly keysOf?: (arrow: Arrow) => readonly string[];
 }) {
   const { width, height, boxes, arrows, dots, anywhere, caption } = layout;
   const openBoxes = boxes.filter(isOpen);
@@ -107,7 +111,11 @@ export function Picture({
         </g>
       ))}
       {arrows.map((arrow) => (
-        <g key={arrow.line} {...(arrow.label && controls?.arrow(arrow))}>
+        <g
+          key={arrow.line}
+          data-transitions={keysOf?.(arrow).join() || undefined}
+          {...(arrow.label && controls?.arrow(arrow))}
+        >
           {controls && <path class="grip" d={arrow.line} />}
           {drawArrow(arrow, arrow.label && shadeAt(arrow.label.area))}
         </g>
