@@ -2,7 +2,7 @@
  * Runs a production chart on the events that a server's trace has recorded, for the trace check
  * (life.ts). It provides the effects of each step, and counts the transitions that were taken.
  */
-import type { AnyMachineSnapshot, AnyStateMachine, EventObject } from "xstate";
+import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
 import { ChartCoverage } from "../../harness/chart-coverage.ts";
 import type { StateOf, TagOf } from "../../spec/chart-states.ts";
 import { charts } from "../../spec/charts.ts";
@@ -62,6 +62,15 @@ export class ReplayCoverage {
     } else {
       known.count++;
     }
+  }
+
+  /**
+   * Counts the transition that a chart without guards takes for an event in this innermost state.
+   */
+  inState(chart: string, state: string, event: string): void {
+    let node: AnyStateNode | undefined = machines.get(chart)!.getStateNodeById(`${chart}.${state}`);
+    while (node !== undefined && !node.transitions.has(event)) node = node.parent;
+    this.#charts.get(chart)!.record(node?.transitions.get(event) ?? []);
   }
 
   /** Chart → transition ("path EVENT#index", as in the diagrams) → count. */

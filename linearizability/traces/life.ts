@@ -142,6 +142,8 @@ export class Life implements LinkOwner {
         return this.#step(line[2], line[3], line[4], line[5]);
       case "vote":
         return this.#voted(line);
+      case "first":
+        return this.#coverage.inState(line[2], line[3], line[4]);
       case "unexpected":
         return this.refuse(
           "expected",

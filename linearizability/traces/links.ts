@@ -22,6 +22,7 @@ export interface LinkOwner {
   readonly self: ServerId;
   readonly crossServer: CrossServerCheck;
   readonly peer: ChartReplay<typeof peerMachine>;
+  readonly disk: { readonly durable: Zxid };
   readonly file: string;
   readonly line: number;
   readonly refuse: Refuse;
@@ -118,7 +119,7 @@ export class LeaderLink extends Link {
 
   /** A follower acknowledges only proposals, and only in the broadcast phase. */
   #ack(zxid: Zxid): void {
-    const { peer, refuse } = this.server;
+    const { peer, disk, refuse } = this.server;
     const what = `ACK ${formatZxid(zxid)} is sent`;
     if (!peer.matches("following.broadcast")) {
       refuse("admitted", `${what} while ${peer.state}`, "following.broadcast");
@@ -129,6 +130,12 @@ export class LeaderLink extends Link {
         what,
         `only a zxid that was proposed; the last proposal was ${formatZxid(this.proposed)}`,
       );
+    }
+
+    // A killed process loses nothing that it has written, so no client would notice this.
+    if (zxid > disk.durable) {
+      const logged = formatZxid(disk.durable);
+      refuse("disk-answered", what, `that the log is durable up to there, not only to ${logged}`);
     }
   }
 }

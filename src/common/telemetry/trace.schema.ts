@@ -100,6 +100,10 @@ export const TraceLine = S.Union(
   // An event that no active state of the chart handles.
   line("unexpected", chart, named("state", S.String), named("event", S.NonEmptyString)),
 
+  // Each session runs this chart, which is too often to trace its steps. So a leader records only
+  // the first time that any session gets an event in a state.
+  line("first", S.Literal("session"), named("state", S.String), named("event", S.NonEmptyString)),
+
   // A quorum packet was received or sent.
   line("in", link, packet, zxid),
   line("out", link, packet, zxid),

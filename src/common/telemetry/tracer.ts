@@ -76,6 +76,11 @@ export class Tracer {
     this.#write(`[${++this.#count},"unexpected","${chart}","${state}","${event}"]\n`);
   }
 
+  /** A session has got this event in this state, as the first one since its leader began. */
+  firstOfSessions(state: string, event: string): void {
+    this.#write(`[${++this.#count},"first","session","${state}","${event}"]\n`);
+  }
+
   /**
    * Starts to trace a connection. Its name is "leader" on a learner, "learner.SOCKET" on the
    * leader, and "master.ID" on an observer that learns from a follower.

@@ -632,6 +632,7 @@ export class EnsembleMember {
       counters,
       logger,
       unexpected,
+      tracer: this.#options.tracer,
       reconfig,
       prepare: (tracker) =>
         new Prepare(

@@ -23,6 +23,7 @@ import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
+import type { Tracer } from "../../common/telemetry/tracer.ts";
 import { type Expiring, ExpiryQueue, NO_BUCKET } from "./expiry-queue.ts";
 import type { LastContact } from "./expiry-report.ts";
 
@@ -134,6 +135,9 @@ export interface SessionTrackerOptions {
   readonly tickTimeMs: number;
   /** Called for an event that the session's state does not handle. */
   readonly unexpected?: (state: string, event: string) => void;
+
+  /** Is told which events the sessions get in which states. */
+  readonly tracer?: Tracer | null | undefined;
 }
 
 /** The sessions that one server tracks. Callers pass times in monotonic ms. */
@@ -142,6 +146,10 @@ export class SessionTracker {
   readonly #queue: ExpiryQueue<TrackedSession>;
   readonly #unexpected: (state: string, event: string) => void;
   readonly #tickTimeMs: number;
+  readonly #tracer: Tracer | null;
+
+  /** By state: the events that the trace has for it already. */
+  readonly #traced = table.states.map(() => new Set<string>());
 
   /** Sessions that have expired, and that `expire` has not returned yet. */
   #due: SessionId[] = [];
@@ -151,6 +159,7 @@ export class SessionTracker {
 
   constructor(options: SessionTrackerOptions) {
     this.#tickTimeMs = options.tickTimeMs;
+    this.#tracer = options.tracer ?? null;
     this.#queue = new ExpiryQueue(options.tickTimeMs);
     this.#unexpected = options.unexpected ?? (() => {});
   }
@@ -234,8 +243,11 @@ export class SessionTracker {
    */
   touch(id: SessionId, timeoutMs: number, nowMs: number, heardBy: number = NO_OWNER): boolean {
     const session = this.#sessions.get(id);
-    const touch = session && onTouched[session.state];
-    if (session === undefined || touch === undefined) return false;
+    if (session === undefined) return false;
+
+    this.#trace(session, "TOUCHED");
+    const touch = onTouched[session.state];
+    if (touch === undefined) return false;
 
     touch(session, this.#queue, timeoutMs, nowMs);
 
@@ -270,6 +282,7 @@ export class SessionTracker {
     const write = session && onWrite[session.state];
     if (session === undefined || write === undefined) return ErrorCode.SESSIONEXPIRED;
 
+    this.#trace(session, "WRITE");
     return write(session, owner);
   }
 
@@ -392,8 +405,16 @@ export class SessionTracker {
       return;
     }
 
+    this.#trace(session, type);
     session.state = next;
     for (const effect of table.effects(from, events[type])) this.#perform(session, effect);
+  }
+
+  #trace({ state }: TrackedSession, event: SessionEvent["type"]): void {
+    if (this.#tracer === null || this.#traced[state]!.has(event)) return;
+
+    this.#traced[state]!.add(event);
+    this.#tracer.firstOfSessions(table.states[state] as string, event);
   }
 
   #perform(session: TrackedSession, effect: SessionEffect): void {

@@ -8,6 +8,7 @@
  * server knows that a session cannot expire, and may therefore answer its client. The methods of
  * `Upstream` are called for this server's own clients; `LeaderRole` calls the others for learners.
  */
+
 import {
   type Epoch,
   epochOf,
@@ -24,6 +25,7 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
+import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { TimeSlice } from "../../../common/time-slice.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/base/upstream.ts";
 import type { ClientService } from "../../requests/client-service.ts";
@@ -66,6 +68,9 @@ export interface PrimaryOptions {
 
   /** Called for an event that a chart does not expect in its state. */
   unexpected(chart: string, state: string, event: string): void;
+
+  /** The server's trace, if it writes one. */
+  readonly tracer?: Tracer | null;
 
   /** Creates the object that checks requests and turns them into txns. */
   prepare(tracker: SessionTracker): Prepare;
@@ -142,6 +147,7 @@ export class Primary implements Upstream {
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
       unexpected: (state, event) => options.unexpected("session", state, event),
+      tracer: options.tracer,
     });
     this.tracker.restart(replica.database.sessions, this.establishedAtMs);
 
