@@ -20,7 +20,13 @@ import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
 import { resultOfProgram } from "./checker/run/experience.ts";
 import { traceFilesOf } from "./checker/run/other-evidence.ts";
 import { measureSpeed } from "./checker/speed.ts";
-import { findingLinesOf, headOf, labelledLine, programResultOf } from "./checker/verdict/print.ts";
+import {
+  findingLinesOf,
+  headOf,
+  labelledLine,
+  limitsOf,
+  programResultOf,
+} from "./checker/verdict/print.ts";
 import { describeVerdict } from "./checker/verdict/results.ts";
 import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
@@ -130,9 +136,7 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   return exitCode;
 }
 
-/**
- * Writes the page that lists the runs in a folder, if it has any. The verdict stays last on stdout.
- */
+/** Writes the page that lists the runs in a folder, if it has any. */
 async function listRuns(folder: string): Promise<void> {
   if (runsUnder(folder).length === 0) return;
 
@@ -180,6 +184,7 @@ async function judgeRun(
 
     print(`report: ${page}`);
     print(`verdict: ${describeVerdict(judgement)}`);
+    for (const line of limitsOf(judgement)) print(line);
     for (const line of programResultOf(judgement)) printLast(line);
 
     return outcomeOf(judgement);

@@ -28,6 +28,12 @@ export interface CheckOptions extends ReplayOptions {
   /** Runs only one of the algorithms. If answers have no zxids, that is always the search. */
   readonly only?: "replay" | "search" | undefined;
 
+  /**
+   * Whether so many clients have competed for the znodes that the search may not find an order in
+   * time. It then gets little time, and leaves to the replay what it cannot decide.
+   */
+  readonly isContended?: boolean | undefined;
+
   /** Maximum number of states per partition in each round of the search. */
   readonly budgets?: readonly number[];
 
@@ -84,8 +90,10 @@ export function checkHistory(history: History, options: CheckOptions): Verdict {
   // With logs, the replay knows where each lost write took effect, and so ties all znodes
   // together. If a violation is certain already, the search gets no time for difficult partitions.
   const isViolated = replay?.violations.some(isDocumented) ?? false;
+  const mayGiveUp = replay !== null && options.isContended === true;
   const searchOptions = {
-    budgets: isViolated ? budgets.slice(0, 1) : budgets,
+    budgets: isViolated || mayGiveUp ? budgets.slice(0, 1) : budgets,
+    mayGiveUp,
     progress,
     merges: replay === null || logs === null,
     triesZxids: replay !== null && !isViolated,

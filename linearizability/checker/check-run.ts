@@ -11,13 +11,16 @@ import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
 import { canUseLogs, checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
+import { abbreviated } from "./findings/describe.ts";
 import { isDocumented } from "./findings/promises.ts";
 import type { Doubt } from "./findings/violation.ts";
 import { isRecordBroken } from "./findings/violation.ts";
 import { readServerLogs, type ServerLog } from "./replay/logs/server-log.ts";
+import { divergencesIn } from "./run/divergence.ts";
 import { type Experience, experienceOf } from "./run/experience.ts";
 import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
 import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";
+import { type Reach, reachOf } from "./run/reach.ts";
 import { earliestFirst } from "./verdict/order.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
@@ -34,6 +37,9 @@ export interface Judgement extends Verdict {
 
   /** null if the traces were not checked. */
   readonly traces: TraceCheck | null;
+
+  /** What the run has tried, and what never occurred in it. */
+  readonly reach: Reach;
 
   /** What the recorded program went through; null if the load was not a program. */
   readonly experience: Experience | null;
@@ -117,12 +123,17 @@ export function checkRecorded(
       ? null
       : checkTracesOf(folder, manifest, history);
   const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
-  const outsideHistory = [...(traces?.violations ?? []), ...ofRun.violations];
+  const timeline = checked.replay?.timeline ?? null;
+  const diverged =
+    folder === null || box === "black" ? [] : divergencesIn(folder, manifest, history, timeline);
+  const outsideHistory = [...diverged, ...(traces?.violations ?? []), ...ofRun.violations];
 
   // A system that promises only what ZooKeeper documents does not fail for lacking Zoetrope's
   // stronger guarantees. Such violations are still listed, after the binding ones.
   const log = checked.replay?.log ?? null;
-  const found = earliestFirst([...checked.violations, ...outsideHistory], history, log);
+  const found = earliestFirst([...checked.violations, ...outsideHistory], history, log).map(
+    (violation) => ({ ...violation, summary: abbreviated(violation.summary) }),
+  );
   const binding = manifest.promises === "zookeeper" ? found.filter(isDocumented) : found;
   const violations = [...new Set([...binding, ...found])];
 
@@ -135,8 +146,6 @@ export function checkRecorded(
   const checkersDisagree =
     doubts.some(({ reason }) => reason === "disagreement") && outsideHistory.length === 0;
 
-  const timeline = checked.replay?.timeline ?? null;
-
   return {
     ...checked,
     experience: program ? experienceOf(history, program, timeline, manifest.nemeses) : null,
@@ -148,6 +157,7 @@ export function checkRecorded(
     figures,
     logs,
     traces,
+    reach: reachOf(history.operations, traces),
     took: { ...checked.took, read },
   };
 }

@@ -215,3 +215,50 @@ test.for(["0x0a", "0xA"])("the session %s is the same as 0xa", (spelling) => {
 test("a misspelt field of the header is refused", () => {
   expect(() => judge(header({ beginEmpty: false }))).toThrow("a header has no such field");
 });
+
+describe("without zxids", () => {
+  const create = (proc: number, path: string, end: Fields = {}) =>
+    call(proc, "create", { path, data: "" }, end);
+
+  test.each([
+    ["a", "b"],
+    ["b", "a"],
+  ])("a list that has the new %s and lacks %s is blamed for the latter", (again, lacking) => {
+    const { violations } = judge(
+      create(1, "/p"),
+      create(1, `/p/${again}`),
+      create(1, `/p/${lacking}`),
+      call(1, "delete", { path: `/p/${again}` }),
+      call(2, "sync", { path: "/" }),
+      create(1, `/p/${again}`),
+      call(2, "getChildren", { path: "/p" }, { res: { children: [again] } }),
+    );
+
+    expect(violations).toMatchObject([{ expected: `a list with /p/${lacking}` }]);
+  });
+
+  test("an unanswered create may have lacked its parent, although a later write took effect", () => {
+    const [first, second] = [create(1, "/none/a", LOST), create(1, "/b", LOST)];
+    const { verdict } = judge(
+      { ...first[0], id: 101 },
+      { ...second[0], id: 102 },
+      { ...first[1], id: 101 },
+      { ...second[1], id: 102 },
+      call(2, "exists", { path: "/b" }),
+      call(2, "exists", { path: "/none/a" }, refused("NONODE")),
+    );
+
+    expect(verdict).toBe("valid");
+  });
+
+  test("a sequential node of a multi can be the parent for which a create fails", () => {
+    const args = { path: "/e", data: "", mode: "ephemeralSequential" };
+    const results = [{ path: "/e0000000000" }];
+    const { verdict } = judge(
+      call(1, "multi", { ops: [{ op: "create", args }] }, { res: { results } }),
+      create(1, "/e0000000000/a", refused("NOCHILDRENFOREPHEMERALS")),
+    );
+
+    expect(verdict).toBe("valid");
+  });
+});

@@ -117,6 +117,9 @@ export const RunManifest = S.Struct({
   /** Whether the load has come from somebody's program, and not from the workloads. */
   hasProgram: S.optional(S.Boolean),
 
+  /** Whether so many clients have competed for the znodes that the search may give up on some. */
+  isContended: S.optional(S.Boolean),
+
   /** Whether a session may be known only to its server, until it creates an ephemeral node. */
   localSessions: S.optional(S.Boolean),
   servers: S.Array(Count),
@@ -132,7 +135,15 @@ export const RunManifest = S.Struct({
   /**
    * The servers' settings. Without them, or without logs, NOAUTH and QUOTAEXCEEDED are believed.
    */
-  access: S.optional(S.Struct({ skipAcl: S.Boolean, enforceQuota: S.Boolean })),
+  access: S.optional(
+    S.Struct({
+      skipAcl: S.Boolean,
+      enforceQuota: S.Boolean,
+
+      /** The IPv4 address from which the servers saw all clients come, if there is one. */
+      clientAddress: S.optional(S.String),
+    }),
+  ),
 
   /** What a run must reach to count as evidence. Omitted floors are not required. */
   floors: Floors,

@@ -10,7 +10,6 @@ import type { Judgement } from "../checker/check-run.ts";
 import { describeAnswer, describeRequest } from "../checker/findings/describe.ts";
 import { describeAlternatives, titleOf } from "../checker/findings/promises.ts";
 import { culpritOf, isOfSearch, type Violation } from "../checker/findings/violation.ts";
-import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { checkBySearch } from "../checker/search/search.ts";
 import { foldViolations, type ViolationGroup } from "../checker/verdict/folding.ts";
 import { type Connection, serverFolder, type WatchEvent } from "../history/format.ts";
@@ -18,20 +17,14 @@ import { type History, hasAllWrites, type WithLine } from "../history/history.ts
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
 import { type Minimal, minimise } from "./minimise.ts";
-import { formatLatency, formatMoment } from "./numbers.ts";
+import { formatLatency, formatMoment, formatTime } from "./numbers.ts";
+import { surroundingsOf } from "./surroundings.ts";
 
 /** Longer requests and answers are abbreviated in a narrative. */
 const MAX_REQUEST_LENGTH = 90;
 
 /** Only this many violations are explained, because shrinking one can take seconds. */
 const MAX_EXPLAINED = 4;
-
-/**
- * A narrative names at most this many faults and changes of leader, within NEAR_US of the
- * violation.
- */
-const MAX_NEAR = 5;
-const NEAR_US = 10_000_000;
 
 /** At most this many reconnections are shown. */
 const MAX_RECONNECTIONS = 3;
@@ -65,6 +58,9 @@ export interface Explanation {
   /** The longest valid order, followed by the operation that does not fit. */
   readonly order: readonly Placed[];
 
+  /** A sentence about the faults and new leaders near it; null if the history knows of none. */
+  readonly surroundings: string | null;
+
   /** At most about fifteen lines. */
   readonly narrative: readonly string[];
 }
@@ -95,14 +91,27 @@ function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation
     fits ? Number(history.operations.op[op] === Op.sync) : 2;
   const order = placed.toSorted((a, b) => rankOf(a) - rankOf(b));
 
-  const explained = {
-    group,
-    violation,
-    minimal,
-    order,
-    notes: notesOf(history, violation, minimal),
-  };
+  const notes = notesOf(history, violation, minimal);
+  const surroundings = surroundingsOf(history, momentsOf(history, violation, minimal, notes));
+  const explained = { group, violation, minimal, order, notes, surroundings };
   return { ...explained, narrative: narrativeOf(judgement, explained) };
+}
+
+/** The times in µs of all that a report shows of a violation. That of the wrong thing is first. */
+function momentsOf(
+  { operations, servers, connections }: History,
+  { ops, line, diverged, crashedServer }: Violation,
+  minimal: Minimal,
+  notes: readonly Note[],
+): number[] {
+  const exit = servers.find(({ server, state }) => server === crashedServer && state === "exited");
+  const marked = [...notes, ...connections].find((note) => note.line === line);
+
+  return [
+    ...[diverged?.us, exit?.t, marked?.t].flatMap((us) => us ?? []),
+    ...[...ops, ...minimal.ops].flatMap((i) => [endOf(operations, i), operations.invoked[i]!]),
+    ...notes.map(({ t }) => t),
+  ];
 }
 
 /** The lines that the violation speaks of, and the reconnections between its operations. */
@@ -186,7 +195,7 @@ function orderOf(
  */
 function narrativeOf(
   judgement: Judgement,
-  { violation, minimal, notes }: Omit<Explanation, "narrative">,
+  { violation, minimal, notes, surroundings }: Omit<Explanation, "narrative">,
 ): string[] {
   const { history } = judgement;
   const { operations } = history;
@@ -221,8 +230,6 @@ function narrativeOf(
   happened.sort((a, b) => a.t - b.t);
 
   const more = (minimal.proof ?? minimal).ops.length - minimal.ops.length;
-  const culprit = violation.ops[0];
-  const end = culprit === undefined ? (happened.at(-1)?.t ?? 0) : endOf(operations, culprit);
 
   return [
     `${titleOf(violation)}.`,
@@ -233,9 +240,25 @@ function narrativeOf(
       ? [`These operations show the violation, together with ${more} more on the same znodes:`]
       : []),
     ...happened.map(({ text }) => text),
-    ...(happened.length === 0 ? [WITHOUT_OPERATIONS] : surroundingsOf(history, end)),
+    ...(happened.length === 0 && !violation.diverged ? [WITHOUT_OPERATIONS] : []),
+    ...[surroundings, effectOnClients(judgement, violation)].flatMap((line) => line ?? []),
     ...serverOf(judgement, violation),
   ];
+}
+
+/** For a server that has diverged: what a client saw of that. null for any other violation. */
+export function effectOnClients(
+  { violations, history }: Judgement,
+  { diverged }: Violation,
+): string | null {
+  if (diverged === undefined) return null;
+
+  const seen = violations.find(({ ops }) => ops.length > 0);
+  if (seen === undefined) return "No client got a wrong answer from it in this run.";
+
+  const laterUs = endOf(history.operations, seen.ops[0]!) - diverged.us;
+  const later = laterUs < 1e6 ? formatLatency(Math.max(0, laterUs)) : formatTime(laterUs);
+  return `The first wrong answer came ${later} later: ${seen.summary}`;
 }
 
 /** When an operation was answered; if it never was, when it was requested. */
@@ -319,52 +342,4 @@ function at(history: History, us: number, line: number): string {
 /** Formats a zxid, or a dash if there is none. */
 export function hex(zxid: number): string {
   return zxid > 0 ? formatZxid(zxid as Zxid) : "–";
-}
-
-interface Happening {
-  readonly from: number;
-  readonly to: number;
-  readonly text: string;
-}
-
-/**
- * Faults and changes of leader around a moment. Later ones count too: a write can be lost after it
- * was answered.
- */
-function surroundingsOf(history: History, moment: number): string[] {
-  // A history from another tool does not say what has happened to the servers.
-  if (history.faults.length === 0 && history.servers.length === 0) return [];
-
-  const faults = faultPeriodsOf(history).map(({ from, to, fault, detail }): Happening => {
-    const what = detail.replace(/^over: /, "");
-    return { from, to, text: what === "" ? fault : `${fault} (${what})` };
-  });
-
-  const leaders = history.servers
-    .filter(({ state }) => state === "leading")
-    .slice(1)
-    .map(
-      ({ t, server }): Happening => ({ from: t, to: t, text: `server ${server} begins to lead` }),
-    );
-
-  const distance = ({ from, to }: Happening): number => Math.max(from - moment, moment - to, 0);
-  const near = [...faults, ...leaders]
-    .filter((happening) => distance(happening) <= NEAR_US)
-    .sort((a, b) => distance(a) - distance(b))
-    .slice(0, MAX_NEAR)
-    .sort((a, b) => a.from - b.from);
-  if (near.length === 0) return ["No fault and no new leader within ten seconds before or after."];
-
-  const when = ({ from, to }: Happening): string => {
-    if (from <= moment && to >= moment) {
-      return to === from ? "at the same moment" : "going on at the time";
-    }
-    return from > moment ? `${seconds(from - moment)} later` : `${seconds(moment - to)} before`;
-  };
-  const descriptions = near.map((happening) => `${happening.text}, ${when(happening)}`);
-  return [`Around it: ${descriptions.join("; ")}.`];
-}
-
-function seconds(us: number): string {
-  return `${(us / 1e6).toFixed(1)} s`;
 }

@@ -25,8 +25,8 @@ const MAX_MS = 8000;
 /** The maximum number of states when an excerpt is searched. */
 const SEARCH_BUDGET = 20_000;
 
-/** The number of operations that are shown for a violation that names none. */
-const NEARBY = 4;
+/** So many operations of a client are shown for a violation that names only its connection. */
+const LAST_OF_CLIENT = 2;
 
 /** More operations do not fit on the first screen of a report. */
 const MAX_DRAWN = 7;
@@ -56,15 +56,18 @@ export function minimise(
   const [culprit] = named;
   const event = history.events.find(({ line }) => line === target.line);
   if (culprit === undefined) {
-    return { proof: null, ops: event ? beforeEvent(operations, event) : nearby(history, target) };
+    const ops = event ? beforeEvent(operations, event) : concerned(history, target);
+    return { proof: null, ops };
   }
 
   // An excerpt is judged without logs, and only these show what ClickHouse Keeper's writes did.
   // It cannot express logins and reads of subtrees either.
   const isBeyondExcerpts = (i: number) =>
     operations.op[i]! >= Op.auth || isSubtreeRead(operations.op[i]!);
-  if (operations.countOfKeeper() > 0 || named.some(isBeyondExcerpts))
+  const needsLogins = target.property === "C11 ACLs decide access";
+  if (operations.countOfKeeper() > 0 || needsLogins || named.some(isBeyondExcerpts)) {
     return { proof: null, ops: ascending(named) };
+  }
 
   const excerpts = new Excerpts(history, options.only !== "search");
   const untilMs = cpuTimeMs() + MAX_MS;
@@ -123,16 +126,17 @@ export function minimise(
   });
   const proof = excerpts.of({ ...first, ops: core });
 
-  // Of a long proof, only the operations that matter most are drawn. The replay names them all.
+  // The replay names all operations that matter. The others only set the stage, and are not drawn.
+  if (!isOfSearch(target) && proof.ops.length > MAX_DRAWN) return { proof, ops: ascending(named) };
+
+  // Of a long proof, only the operations that matter most are drawn.
   const earlier = proof.ops.filter((i) => i < culprit).reverse();
   // No request names the znodes that a close deletes, so a reader would overlook these first.
   const ofSessions = earlier.filter(
     (i) => operations.op[i] === Op.closeSession || createsEphemeral(operations, i),
   );
   const ofZnode = earlier.filter((i) => operations.path[i] === operations.path[culprit]);
-  const important = isOfSearch(target)
-    ? [...named, ...core, ...ofZnode.slice(0, 2), ...ofSessions]
-    : named;
+  const important = [...named, ...core, ...ofZnode.slice(0, 2), ...ofSessions];
   const drawn =
     proof.ops.length <= MAX_DRAWN ? proof.ops : [...new Set(important)].slice(0, MAX_DRAWN);
   return { proof, ops: ascending(drawn) };
@@ -167,39 +171,21 @@ function beforeEvent(operations: Operations, event: History["events"][number]): 
   return ascending([...aboutWatches, ...restoring.slice(-1), ...causes.slice(-1)]);
 }
 
-/** For a violation without operations, as in a log: the operations just before and after it. */
-function nearby({ operations }: History, { zxid, line, path }: Violation): number[] {
-  const concerned: number[] = [];
-  if (line < 0 && zxid <= 0) return concerned;
-
-  for (let i = 0; i < operations.count; i++) {
-    if (path === undefined || pathsOf(operations, i).includes(path)) concerned.push(i);
-  }
-
-  const distance =
-    line >= 0
-      ? (i: number) => Math.abs(operations.completeLine[i]! - line)
-      : distanceInTxns(operations, concerned, zxid);
-  return ascending(concerned.sort((a, b) => distance(a) - distance(b)).slice(0, NEARBY));
-}
-
 /**
- * How far each of the operations is from a txn, counted in the zxids that they have seen. The
- * difference of two zxids would not do, because it is billions between two epochs.
+ * For a violation without operations, as in a log: the write with its zxid, or else the last
+ * operations of the client whose connection it is about.
  */
-function distanceInTxns(
-  operations: Operations,
-  concerned: readonly number[],
-  zxid: number,
-): (op: number) => number {
-  const seen = concerned.map((i) => operations.zxid[i]!).filter((other) => other > 0);
-  const places = new Map(ascending([zxid, ...seen]).map((other, place) => [other, place]));
+function concerned(history: History, { zxid, line, diverged }: Violation): number[] {
+  if (diverged !== undefined) return [...diverged.ops];
 
-  // An operation without a zxid is further away than all others.
-  return (op) => {
-    const place = places.get(operations.zxid[op]!);
-    return place === undefined ? places.size : Math.abs(place - places.get(zxid)!);
-  };
+  const { count, op, proc, invokeLine, zxid: zxids } = history.operations;
+  const writes = range(count).filter((i) => zxid > 0 && zxids[i] === zxid && isWrite(op[i]!));
+  if (writes.length > 0) return writes.slice(0, 1);
+
+  const client = history.connections.find((connection) => connection.line === line)?.proc;
+  return range(count)
+    .filter((i) => proc[i] === client && invokeLine[i]! < line)
+    .slice(-LAST_OF_CLIENT);
 }
 
 /**

@@ -19,7 +19,7 @@ import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
-import { type Explanation, hex } from "./explain.ts";
+import { type Explanation, effectOnClients, hex } from "./explain.ts";
 import { ChartsLink, folded, unexplained } from "./folded-violations.tsx";
 import { lanesOf } from "./lanes.ts";
 import { formatCount, formatMoment, formatTime } from "./numbers.ts";
@@ -36,6 +36,7 @@ import {
   Tiles,
 } from "./page-parts.tsx";
 import { ProgramHead, ProgramSection } from "./program-section.tsx";
+import { ReachSection } from "./reach-section.tsx";
 import type { ChartsOf } from "./replay-page.ts";
 import { drawingOf } from "./run-diagram.ts";
 
@@ -77,6 +78,7 @@ export function pageOf(
       details(judgement, other),
     ]),
     about(judgement),
+    judgement.experience === null && <ReachSection reach={judgement.reach} />,
     isLong && <Charts history={history} />,
     recoveries(judgement),
     <Section
@@ -116,11 +118,15 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
 
   if (verdict === "violation") {
     const { violation } = explanation!;
-    const alternatives = describeAlternatives(violation);
+    const remarks = [
+      effectOnClients(judgement, violation),
+      describeAlternatives(violation),
+      explanation!.surroundings,
+    ];
     return (
       <Head verdict={verdict} title={`Violation of ${titleOf(violation)}`} lead={violation.summary}>
         <p>The guarantee: {guaranteeOf(violation.property).statement}</p>
-        {alternatives !== null && <p>{alternatives}</p>}
+        {remarks.map((remark) => remark !== null && <p>{remark}</p>)}
         <ChartsLink href={chartsOf(violation)} />
       </Head>
     );

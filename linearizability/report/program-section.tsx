@@ -2,6 +2,7 @@
 
 import { Section, Table } from "../../harness/pages/document.tsx";
 import {
+  adviceFor,
   describeExperience,
   type Experience,
   momentsOf,
@@ -22,7 +23,11 @@ export function ProgramHead({ experience, servers }: { experience: Experience; s
   return (
     <>
       {failure ? (
-        <Head verdict="violation" title={text} lead={servers} />
+        <Head verdict="violation" title={text} lead={servers}>
+          {adviceFor(experience).map((sentences) => (
+            <p>{sentences}</p>
+          ))}
+        </Head>
       ) : (
         <Head verdict="unknown" title="No verdict on the program" lead={`${text} ${servers}`} />
       )}

@@ -65,10 +65,12 @@ interface Moment {
 /** null if the record has no time for the violation. */
 function momentOf({ history, replay }: Judgement, violation: Violation): Moment | null {
   const { operations, connections, events, digests, servers, phases, startedAt } = history;
-  const { ops, line, zxid, crashedServer, rule } = violation;
+  const { ops, line, zxid, crashedServer, diverged, rule } = violation;
   if (startedAt === 0) return null;
 
   const at = (us: number, server = 0): Moment => ({ atMs: startedAt + us / 1000, server });
+
+  if (diverged !== undefined) return at(diverged.us, diverged.server);
 
   const [culprit] = ops;
   if (culprit !== undefined) {

@@ -7,6 +7,7 @@ import { checkHistory } from "../checker/check-history.ts";
 import { checkRecorded, checkRun, type Judgement } from "../checker/check-run.ts";
 import type { Violation } from "../checker/findings/violation.ts";
 import { figuresOf } from "../checker/run/figures.ts";
+import { reachOf } from "../checker/run/reach.ts";
 import { LegalHistoryGenerator } from "../checker/self-test/history-generator.ts";
 import { everything } from "../checker/self-test/mixes.ts";
 import { play, type Twin } from "../checker/self-test/script.ts";
@@ -68,6 +69,7 @@ async function report(
     experience: null,
     logs,
     traces: null,
+    reach: reachOf(history.operations, null),
     took,
   };
 

@@ -70,4 +70,12 @@ button { font: inherit; border: 1px solid light-dark(#c9d1da, #46515e); backgrou
  border-radius: 5px; padding: 3px 12px; cursor: pointer; }
 .lanes { cursor: grab; touch-action: none; user-select: none; border-top: 1px solid var(--line); } \
 .strip { cursor: pointer; }
+.taken { color: light-dark(#1c7a54, #62d0a2); } \
+.partly { color: light-dark(#b87400, #f0b64f); } \
+.untaken { color: light-dark(#c8372d, #ff8a80); }
+.reach { margin-top: 10px; } \
+.reach svg { max-width: 100%; height: auto; }
+.reach :is(.taken, .partly, .untaken) > :is(.edge, .state) { stroke: currentColor !important; }
+.reach .untaken > :is(.edge, .state) { stroke-dasharray: 5 4; }
+.reach .taken > .state { fill: light-dark(#dff0ea, #1d3a31); }
 `;

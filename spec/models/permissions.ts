@@ -49,12 +49,15 @@ export function storedAcl({ ids }: Caller, requested: readonly Acl[]): readonly 
   if (requested.length === 0 || !requested.every(isValid)) return null;
 
   // Duplicates are removed, and then each "auth" entry stands for all of the caller's logins.
-  const unique = new Map(
-    requested.map((entry) => [`${entry.perms} ${entry.scheme} ${entry.id}`, entry]),
-  );
-  return [...unique.values()].flatMap((entry) =>
+  return withoutDuplicates(requested).flatMap((entry) =>
     entry.scheme === "auth" ? logins.map((login) => ({ perms: entry.perms, ...login })) : [entry],
   );
+}
+
+/** Of equal entries in a request, a server keeps the first. */
+export function withoutDuplicates(acl: readonly Acl[]): Acl[] {
+  const byText = new Map(acl.map((entry) => [`${entry.perms} ${entry.scheme} ${entry.id}`, entry]));
+  return [...byText.values()];
 }
 
 /**

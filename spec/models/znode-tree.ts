@@ -13,18 +13,21 @@ import type { Acl, SessionId } from "../vocabulary.ts";
 import { type Caller, may, type Permission, storedAcl } from "./permissions.ts";
 
 /** The errors that a write can have, by the names of ZooKeeper's error codes. */
-export type ZnodeError =
-  | "BADARGUMENTS"
-  | "BADVERSION"
-  | "NOCHILDRENFOREPHEMERALS"
-  | "INVALIDACL"
-  | "NOAUTH"
-  | "QUOTAEXCEEDED"
-  | "NODEEXISTS"
-  | "NONODE"
-  | "NOTEMPTY"
-  /** In a failed multi: the op was not executed, because an earlier one failed. */
-  | "RUNTIMEINCONSISTENCY";
+export const ZNODE_ERRORS = [
+  "BADARGUMENTS",
+  "BADVERSION",
+  "NOCHILDRENFOREPHEMERALS",
+  "INVALIDACL",
+  "NOAUTH",
+  "QUOTAEXCEEDED",
+  "NODEEXISTS",
+  "NONODE",
+  "NOTEMPTY",
+
+  // In a failed multi: the op was not executed, because an earlier one failed.
+  "RUNTIMEINCONSISTENCY",
+] as const;
+export type ZnodeError = (typeof ZNODE_ERRORS)[number];
 
 /** The kind of node to create. The object stands for a node with a TTL. */
 export type CreateMode =

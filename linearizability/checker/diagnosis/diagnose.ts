@@ -11,6 +11,7 @@ import { describeOp } from "../findings/describe.ts";
 import type { Property, Violation } from "../findings/violation.ts";
 import { effectsOf } from "../replay/requests/effects.ts";
 import { clientOf } from "../search/constraints.ts";
+import { type Partition, parentOf } from "../search/partitions.ts";
 import type { Stuck } from "../search/search.ts";
 import { type Evidence, evidenceOf, lastUpdateOf, shows } from "./evidence.ts";
 import { sentencesOf } from "./sentences.ts";
@@ -41,6 +42,9 @@ const NAMES = {
 
 /** A durability that is taken away forgets at most this many acknowledged writes of a znode. */
 const MAX_LOST_WRITES = 8;
+
+/** Each child of a wrong list costs a search. */
+const MAX_CHILDREN_IN_DOUBT = 16;
 
 /** The violation as the search alone describes it, without a diagnosis. */
 export function undiagnosed({ operations }: History, { partition, op, order }: Stuck): Violation {
@@ -80,8 +84,18 @@ export function diagnose(history: History, stuck: Stuck): Violation {
 
   // As little of the answer as possible is called wrong. A read gets the oldest value that it may
   // have, which shows the write that it cannot have missed.
+  const ofOneChild = (): Evidence | null => {
+    for (const child of childrenInDoubt(history, partition, culprit)) {
+      const evidence = evidenceIn((variant) =>
+        variant.withoutVersionOf(culprit).withOppositeAbout(culprit, child),
+      );
+      if (evidence !== null) return evidence;
+    }
+    return null;
+  };
   const oldest =
     evidenceIn((variant) => variant.withoutVersionOf(culprit)) ??
+    ofOneChild() ??
     evidenceIn((variant) => variant.withAnyAnswerTo(culprit));
   if (oldest === null) return undiagnosed(history, { ...stuck, op: culprit });
 
@@ -117,6 +131,22 @@ export function diagnose(history: History, stuck: Stuck): Violation {
     zxid: -1,
     path: evidence.path,
   };
+}
+
+/**
+ * The children about which a list may be wrong: those that were written last before its answer.
+ * Empty if the operation is no list.
+ */
+function childrenInDoubt({ operations }: History, { ops }: Partition, list: number): string[] {
+  const { op, outcome, invoked, completed, path } = operations;
+  if (op[list] !== Op.getChildren || outcome[list] !== Outcome.ok) return [];
+
+  const children = ops
+    .filter((i) => outcome[i] !== Outcome.fail && invoked[i]! < completed[list]!)
+    .flatMap((i) => effectsOf(operations, i))
+    .filter((effect) => effect.kind !== "set" && parentOf(effect.path) === path[list])
+    .map((effect) => effect.path);
+  return [...new Set(children.reverse())].slice(0, MAX_CHILDREN_IN_DOUBT);
 }
 
 /** The operation with the first answer after which the history so far has no legal order. */

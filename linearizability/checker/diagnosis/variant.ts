@@ -89,6 +89,26 @@ export class Variant {
     return this;
   }
 
+  /** The list of children says the opposite about this child. */
+  withOppositeAbout(i: number, child: string): this {
+    const toggle = (items: readonly string[], item: string): string[] =>
+      items.includes(item) ? items.filter((other) => other !== item) : [...items, item];
+
+    const extra = this.operations.extra[i]!;
+    const name = child.slice(child.lastIndexOf("/") + 1);
+    this.operations.extra[i] = { ...extra, children: toggle(extra.children ?? [], name) };
+
+    const statement = this.#partition.statements.get(i);
+    if (statement === undefined) return this;
+
+    const statements = new Map(this.#partition.statements).set(i, {
+      existing: toggle(statement.existing, child),
+      missing: toggle(statement.missing, child),
+    });
+    this.#partition = { ...this.#partition, statements };
+    return this;
+  }
+
   /** The read is not stale: it sees all that was acknowledged before it was sent. */
   withFreshRead(i: number): this {
     this.#freshRead = i;

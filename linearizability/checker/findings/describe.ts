@@ -4,7 +4,7 @@
  */
 
 import { formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
-import type { KeeperOperation } from "../../history/format.ts";
+import type { AclRecord, KeeperOperation } from "../../history/format.ts";
 import { MODES } from "../../history/format.ts";
 import { OPS, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { sizeOfValue } from "../../history/values.ts";
@@ -13,8 +13,17 @@ import { sizeOfValue } from "../../history/values.ts";
 const MAX_DATA_LENGTH = 24;
 const MAX_NAMES = 8;
 
+/** Shortens long runs of one letter, such as those in generated names: "/nnn…(130)". */
+export function abbreviated(text: string): string {
+  return text.replace(/([a-z])\1{23,}/g, (run) => `${run.slice(0, 3)}…(${run.length})`);
+}
+
 /** The request without client and result: `setData /r/1 "5" if version 3`. */
 export function describeRequest(operations: Operations, i: number): string {
+  return abbreviated(describeWholeRequest(operations, i));
+}
+
+function describeWholeRequest(operations: Operations, i: number): string {
   const op = operations.op[i]!;
   const name = OPS[op]!;
   const path = operations.path[i]!;
@@ -26,8 +35,9 @@ export function describeRequest(operations: Operations, i: number): string {
     case Op.setData:
       return `setData ${path} ${quote(operations.data[i]!)}${condition}`;
     case Op.delete:
-    case Op.setACL:
       return `${name} ${path}${condition}`;
+    case Op.setACL:
+      return `${name} ${path} ${describeAcl(operations.extra[i]!.acl ?? [])}${condition}`;
     case Op.multi:
       return `multi [${(operations.extra[i]!.ops ?? []).map(describeSub).join(", ")}]`;
     case Op.keeperMulti:
@@ -52,8 +62,24 @@ export function describeRequest(operations: Operations, i: number): string {
   }
 }
 
+/** The letters of the permissions, by their bits, as zkCli shows them. */
+const PERMISSION_LETTERS = ["r", "w", "c", "d", "a"];
+
+/** `[world:anyone:r, ip:127.0.0.1:rwa]`. */
+export function describeAcl(acl: readonly AclRecord[]): string {
+  const entries = acl.map(({ scheme, id, perms }) => {
+    const letters = PERMISSION_LETTERS.filter((_, bit) => perms & (1 << bit));
+    return `${scheme}:${id}:${letters.join("")}`;
+  });
+  return `[${entries.join(", ")}]`;
+}
+
 /** The result: `→ "5" v3`, `→ BADVERSION`, `→ ?`. */
 export function describeAnswer(operations: Operations, i: number): string {
+  return abbreviated(describeWholeAnswer(operations, i));
+}
+
+function describeWholeAnswer(operations: Operations, i: number): string {
   if (operations.outcome[i] === Outcome.info) {
     return `→ ?${operations.err[i] && ` (${operations.err[i]})`}`;
   }

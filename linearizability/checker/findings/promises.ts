@@ -24,6 +24,7 @@ export type Unit =
   | "syncs"
   | "watch events"
   | "ephemeral nodes"
+  | "ACL decisions"
   | "sessions"
   | "transactions"
   | "digests"
@@ -34,8 +35,11 @@ export interface Guarantee {
   readonly statement: string;
   readonly unit: Unit;
 
-  /** The evidence without which the guarantee cannot be judged. */
-  readonly needs?: "zxids" | "logs" | "traces";
+  /**
+   * The evidence without which the guarantee cannot be judged. "settings" stands for the servers'
+   * logs together with their settings.
+   */
+  readonly needs?: "zxids" | "logs" | "settings" | "traces";
 
   /** The ids of its properties, separated by spaces. */
   readonly ids: string;
@@ -103,6 +107,15 @@ export const DOCUMENTED: readonly Guarantee[] = [
     statement:
       "A watch gets one event of the right type for its change, in order, " +
       "and before any answer that shows the change.",
+  },
+  {
+    ids: "C11",
+    name: "access control",
+    unit: "ACL decisions",
+    needs: "settings",
+    statement:
+      "A request is rejected exactly if an ACL forbids it, getACL shows the ACL that was set, " +
+      "and no client gets an event about a znode that it may not read.",
   },
   {
     ids: "S4 S5",

@@ -21,6 +21,8 @@ export type Property =
   | "C8 sync"
   | "C9 linearizable sync"
   | "C10 versions and sequence numbers"
+  /** A request is rejected, and an event is withheld, exactly if an ACL forbids it. */
+  | "C11 ACLs decide access"
   | "S1 sessions are transactions"
   | "S2 no early expiry"
   | "S3 expiry is final"
@@ -91,6 +93,16 @@ export interface Violation {
 
   /** The server that has ended by itself, if that is the violation. */
   readonly crashedServer?: number;
+
+  /**
+   * If the violation is that a server's tree is wrong: since when, in µs, and the operation whose
+   * txn has made it wrong, if that is known.
+   */
+  readonly diverged?: {
+    readonly server: number;
+    readonly us: number;
+    readonly ops: readonly number[];
+  };
 }
 
 /** The operation that a report marks as wrong; -1 if there is none. */
@@ -159,6 +171,7 @@ export type LeftOut =
   | "partly removed watch"
   | "event"
   | "subtree read"
+  | "quota usage"
   | "write of Keeper";
 
 /** Maximum number of violations that are kept per anomaly. */

@@ -17,6 +17,7 @@
  * - `sessions`: sessions must begin and end when they should.
  */
 
+import { QUOTAS } from "../../../spec/models/znode-tree.ts";
 import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
@@ -123,7 +124,7 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
       ? resolveWithoutLogs(history, findings, { localSessions, isPartial })
       : resolveByLog(history, log, findings, { localSessions, believed });
   const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
-  const reads = observers.filter((i) => isRead(history.operations.op[i]!));
+  const reads = readsToJudge(history, observers, { hasLogs: logs !== null }, findings);
 
   // Rules 6 to 8: that order respects real time, syncs, and each client's own order.
   checkRealTime(history, timeline, observers, findings);
@@ -134,9 +135,9 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
   checkBrokenConnections(history, findings);
 
   // Rules 4, 5 and 9: answers and events match the tree.
-  const logins = new Logins(history.operations);
-  const evidence = { history, timeline, reads, logins, findings };
   const access = logs === null ? undefined : options.access;
+  const logins = new Logins(history.operations, access?.clientAddress);
+  const evidence = { history, timeline, reads, logins, findings };
   const doubts = isPartial
     ? checkPartialHistory(evidence, { hasOtherWriters })
     : checkWholeHistory(evidence, { juteMaxBuffer, localSessions, access, logins, root, believed });
@@ -160,6 +161,22 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
   return { violations, counts, doubts, leftOut, isPartial, timeline, log };
 }
 
+/** Without logs, nobody knows which writes the usage of a quota counts. */
+function readsToJudge(
+  { operations }: History,
+  observers: Int32Array,
+  { hasLogs }: { readonly hasLogs: boolean },
+  findings: Findings,
+): Int32Array {
+  const reads = observers.filter((i) => isRead(operations.op[i]!));
+  if (hasLogs) return reads;
+
+  const isOfQuota = (path: string) => path.startsWith(QUOTAS) && path.endsWith("/zookeeper_stats");
+  const judged = reads.filter((i) => !isOfQuota(operations.path[i]!));
+  findings.leaveOut("quota usage", reads.length - judged.length);
+  return judged;
+}
+
 /** What the rules of answers and events work on. `reads` are sorted by their zxid. */
 interface Evidence {
   readonly history: History;
@@ -176,7 +193,11 @@ function checkWholeHistory(evidence: Evidence, settings: ReplaySettings): Doubt[
 
   // Watches can be judged only if the replay has seen all changes.
   const hasReplayedAll = replayTree(history, timeline, reads, changes, findings, settings);
-  if (hasReplayedAll) checkWatches(history, timeline, changes, logins, findings);
+  if (hasReplayedAll) {
+    const { access } = settings;
+    const known = { checksAcls: access?.skipAcl === false, isZoetrope: access !== undefined };
+    checkWatches(history, timeline, changes, logins, findings, known);
+  }
 
   // Without logs, the replay cannot predict the answers about uncertain znodes. They can still
   // contradict each other.

@@ -49,12 +49,17 @@ export interface Experience extends Pick<Program, "command" | "ending" | "failur
   /** The nemeses of the run that did not begin during that time, or could not do their work. */
   readonly missed: readonly string[];
 
+  /** If one of its processes was paused during that time: the run's other nemeses. */
+  readonly besidesPause: readonly string[] | null;
+
   /** The faults that began during that time, each as a sentence. */
   readonly met: readonly { readonly t: number; readonly text: string }[];
 
   /** In the order of time. */
   readonly incidents: readonly Incident[];
 }
+
+const PAUSE = "pause-program";
 
 /** An incident this soon after a fault has ended is still put down to it. */
 const AFTERMATH_US = 2_000_000;
@@ -106,6 +111,7 @@ export function experienceOf(
     lastWriteAt,
     wasWritingAtEnd: lastWriteAt > healedAt,
     missed: nemeses.filter((name) => !reached.has(name)),
+    besidesPause: reached.has(PAUSE) ? nemeses.filter((name) => name !== PAUSE) : null,
     met: met.map(({ from, nemesis, detail }) => ({
       t: from,
       text: `Fault ${nemesis}: ${detail.replace(/^over: /, "")}.`,
@@ -262,6 +268,29 @@ export function resultOfProgram(experience: Experience): ProgramResult {
     : "The program reported no failure, and was still writing when the run stopped it.";
   const text = missed.length === 0 ? passed : `${passed} It did not meet: ${missed.join(", ")}.`;
   return { result: "passed", text };
+}
+
+/**
+ * What the author of a failed program should know about the faults that call for a certain cure.
+ */
+export function adviceFor({ failure, besidesPause, met }: Experience): string[] {
+  if (failure === undefined) return [];
+
+  // The harm of a pause may be found only at the end, but a stale read is noticed at once.
+  const hasPausedOwner = met.some(({ text }) => /^Fault pause-program.*the owner of/.test(text));
+  const endedWhileStale = met.at(-1)?.text.startsWith("Fault stale-reads") ?? false;
+
+  const ofPause = [
+    "The run paused a process of the program for longer than its session timeout. No ZooKeeper " +
+      "lock excludes a paused holder: it continues its work although another client has the lock.",
+    "If that caused the failure, send a fencing token with each write, such as the czxid of the " +
+      "lock's node, and let the resource reject older tokens (docs/check-your-program.md).",
+    `To leave out this fault, use --nemesis ${besidesPause?.join(",") || "none"}`,
+  ];
+  const ofStaleReads =
+    "The program failed while some of its sessions had stale reads, which ZooKeeper allows. If a " +
+    "client learns of a write through another channel, it must call sync before it reads.";
+  return [...(hasPausedOwner ? ofPause : []), ...(endedWhileStale ? [ofStaleReads] : [])];
 }
 
 /** Why it means little that a program has not failed, and what to do; null if it has passed. */

@@ -3,15 +3,15 @@
  * steps of their statecharts), and the problems that `npm run faults` itself noticed.
  */
 import { existsSync, readdirSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { join, relative } from "node:path";
 import { readJsonFile, readLines } from "../../../src/cli/json-files.ts";
-import type { Program, RunManifest } from "../../history/format.ts";
+import type { Fault, Program, RunManifest } from "../../history/format.ts";
 import { RunSummary, SUMMARY_FILE } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { serverPath } from "../../history/run-folder.ts";
+import { ReplayCoverage } from "../../traces/chart-replay.ts";
 import { checkTraces } from "../../traces/check.ts";
 import { RULES } from "../../traces/violation.ts";
-import { hex } from "../findings/describe.ts";
 import type { Doubt, Violation } from "../findings/violation.ts";
 
 export interface TraceCheck {
@@ -19,14 +19,17 @@ export interface TraceCheck {
   /** One sentence. */
   readonly summary: string;
   readonly violations: readonly Violation[];
+
+  /**
+   * By chart and transition: how often the servers have taken it. Empty if they were not judged.
+   */
+  readonly taken: ReadonlyMap<string, ReadonlyMap<string, number>>;
+
   /** Duration in ms. */
   readonly took: number;
 }
 
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
-
-/** The event of the peer chart for a digest that does not match. */
-const TREE_DIFFERS = /"type":"TREE_DIFFERS","zxid":(\d+)/;
 
 /** The beginning of the finding about a crash (harness/processes/crashes.ts). */
 const CRASH = /^server (\d+) ended by itself/i;
@@ -39,24 +42,25 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   const started = performance.now();
   const files = traceFilesOf(folder, manifest);
 
-  const damage = history.faults.find(
-    ({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped",
-  );
+  const damage = faultThatChangedFiles(history);
   if (files.length === 0) return notJudged("the servers wrote none");
   if (damage !== undefined) {
     return notJudged(`${damage.nemesis} changed the files of a server from outside`);
   }
 
-  const verdict = checkTraces(files.map((file) => ({ file, lines: readLines(file) })));
+  const coverage = new ReplayCoverage();
+  const verdict = checkTraces(
+    files.map((file) => ({ file, lines: readLines(file) })),
+    coverage,
+  );
+  const { taken } = coverage;
   const took = performance.now() - started;
   const counts =
     `${verdict.lines.toLocaleString("en")} lines of ${verdict.servers} servers, ` +
     `${verdict.lives} starts`;
 
-  const hasRotted = history.faults.some(({ nemesis }) => nemesis === "bit-rot");
-  const mismatches = hasRotted ? [] : files.flatMap((file) => digestMismatchIn(folder, file) ?? []);
   if (verdict.violation === null) {
-    return { result: "accepted", summary: counts, violations: mismatches, took };
+    return { result: "accepted", summary: counts, violations: [], taken, took };
   }
 
   const { file, line, found, expected, rule } = verdict.violation;
@@ -74,34 +78,17 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   return {
     result: "refused",
     summary: `${counts}; refused by ${rule}`,
-    violations: [...mismatches, violation],
+    violations: [violation],
+    taken,
     took,
   };
 }
 
 /**
- * A server that finds its tree wrong repairs itself, often before any client has seen that. If no
- * fault has damaged its files, the cause is a bug all the same.
+ * A fault of the run that has changed the files of a stopped server; undefined if there was none.
  */
-function digestMismatchIn(folder: string, file: string): Violation | null {
-  for (const line of readLines(file)) {
-    const zxid = Number(TREE_DIFFERS.exec(line)?.[1] ?? -1);
-    if (zxid < 0) continue;
-
-    return {
-      property: "I10 digests agree",
-      rule: "digests",
-      anomaly: "server finds its own tree wrong",
-      summary:
-        `After transaction ${hex(zxid)}, a server found that its znodes differ from those of the ` +
-        "others. But no fault had damaged its files. See " +
-        `${relative(folder, dirname(file))}/server.log.`,
-      ops: [],
-      line: -1,
-      zxid,
-    };
-  }
-  return null;
+export function faultThatChangedFiles({ faults }: History): Fault | undefined {
+  return faults.find(({ nemesis, action }) => DAMAGES_FILES.test(nemesis) && action !== "skipped");
 }
 
 /**
@@ -147,7 +134,7 @@ export function programOf(folder: string): Program | undefined {
 }
 
 function notJudged(why: string): TraceCheck {
-  return { result: "not judged", summary: why, violations: [], took: 0 };
+  return { result: "not judged", summary: why, violations: [], taken: new Map(), took: 0 };
 }
 
 function tracesIn(path: string): string[] {

@@ -7,6 +7,7 @@
  */
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { mayBeRejected } from "./beyond-the-model.ts";
 import { type SessionEnd, sessionEnds } from "./session-ends.ts";
 
 /** The guarantees that an order must keep. A diagnosis switches them off, one at a time. */
@@ -131,6 +132,7 @@ export class Constraints {
     /** By client: its lost writes since its last answered write, and its last lost write. */
     const open = new Map<number, number[]>();
     const lastLost = new Map<number, number>();
+    const mayHaveNoEffect = mayBeRejected(operations);
 
     for (let i = 0; i < operations.count; i++) {
       if (!this.restrictsOrder(i) || isOutOfBand(operations.op[i]!)) continue;
@@ -141,7 +143,8 @@ export class Constraints {
       if (!changesZnodes(operations.op[i]!)) continue;
 
       if (operations.completed[i] === Number.POSITIVE_INFINITY) {
-        lastLost.set(client, i);
+        // If it was rejected, the requests after it were executed without its effect.
+        if (!mayHaveNoEffect(i)) lastLost.set(client, i);
         open.set(client, [...(open.get(client) ?? []), i]);
       } else {
         for (const lost of open.get(client) ?? []) this.nextWrite.set(lost, i);

@@ -17,6 +17,7 @@ import { isRead, Op, type Operations, Outcome } from "../../history/operations.t
 import { type Constraints, clientOf, MAX_PROCESSES } from "./constraints.ts";
 import { findDependencies, type MutableEntry, NO_DEPENDENCIES } from "./dependencies.ts";
 import {
+  createsIn,
   isEphemeral,
   isSelfDeleting,
   isSequential,
@@ -236,35 +237,6 @@ function milestonesOf({ nextWrite }: Constraints, ops: readonly number[]): Set<n
   const milestones = new Set(ops.flatMap((i) => nextWrite.get(i) ?? []));
   if (milestones.size > 0) for (const i of ops) milestones.delete(i);
   return milestones;
-}
-
-interface Creation {
-  /** The path in the request. */
-  readonly path: string;
-  readonly mode: string;
-
-  /** The path of the new node; null if its sequence number is unknown. */
-  readonly name: string | null;
-}
-
-/** The creates of an operation: its own, or those of a multi. */
-function createsIn(operations: Operations, i: number): Creation[] {
-  const creation = (path: string, mode: string, name: string | null | undefined): Creation => ({
-    path,
-    mode,
-    name: name ?? (isSequential(mode) ? null : path),
-  });
-
-  if (operations.op[i] === Op.create) {
-    return [creation(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i])];
-  }
-
-  const { results, ops = [] } = operations.extra[i]!;
-  return ops.flatMap(({ op, args }, at) => {
-    const result = results?.[at];
-    const name = typeof result === "object" ? result.path : null;
-    return op === "create" ? [creation(args.path, args.mode, name)] : [];
-  });
 }
 
 /** Whether an operation has created an ephemeral node, or may have. */

@@ -123,8 +123,11 @@ function grouped(operations: Operations, parents: ReadonlySet<string>): Grouping
         groups.join(first[i]!, group);
       }
 
-      const parent = parentOf(path);
-      if (path !== "/" && parents.has(parent)) groups.join(group, groups.of(parent));
+      // No operation may name the parent, such as a sequential node of a multi or of a lost create.
+      for (let below = path; below !== "/" && parents.has(parentOf(below)); ) {
+        below = parentOf(below);
+        groups.join(group, groups.of(below));
+      }
     }
   }
   return { groups, first };
@@ -238,33 +241,25 @@ const PARENT_ERRORS: ReadonlySet<string> = new Set(["NONODE", "NOCHILDRENFOREPHE
  * name or an error depends on both.
  */
 function dependentParents(operations: Operations): Set<string> {
+  const { op, outcome, err, path, extra, invoked, completed } = operations;
   const parents = new Set<string>();
-  const sub = ({ op, args }: SubOperation, mayLackParent: boolean): void => {
-    if (op === "delete") {
-      parents.add(args.path);
-    } else if (op === "create" && (mayLackParent || isSequential(args.mode))) {
-      parents.add(parentOf(args.path));
-    }
-    if (op === "create" && isSelfDeleting(args.mode)) parents.add(args.path);
-  };
+
+  /** By parent: when a client first learned that it can have children. */
+  const provenAt = new Map<string, number>();
 
   for (let i = 0; i < operations.count; i++) {
-    const path = operations.path[i]!;
-    switch (operations.op[i]!) {
-      case Op.delete:
-        parents.add(path);
-        break;
-      case Op.create:
-        if (isSequential(MODES[operations.mode[i]!]!)) parents.add(parentOf(path));
-        if (isSelfDeleting(MODES[operations.mode[i]!]!)) parents.add(createdName(operations, i));
-        if (operations.outcome[i] === Outcome.fail && PARENT_ERRORS.has(operations.err[i]!)) {
-          parents.add(parentOf(path));
-        }
-        break;
-      case Op.multi:
-        for (const one of operations.extra[i]!.ops ?? []) {
-          sub(one, PARENT_ERRORS.has(operations.err[i]!));
-        }
+    if (op[i] === Op.delete) parents.add(path[i]!);
+    for (const sub of extra[i]!.ops ?? []) if (sub.op === "delete") parents.add(sub.args.path);
+
+    for (const { path, mode, name } of createsIn(operations, i)) {
+      const parent = parentOf(path);
+      const isProven =
+        parent === "/" || (provenAt.get(parent) ?? Number.POSITIVE_INFINITY) < invoked[i]!;
+      const mayLackParent = outcome[i] === Outcome.info ? !isProven : PARENT_ERRORS.has(err[i]!);
+
+      if (mayLackParent || isSequential(mode)) parents.add(parent);
+      if (isSelfDeleting(mode)) parents.add(name ?? path);
+      if (outcome[i] === Outcome.ok && !provenAt.has(parent)) provenAt.set(parent, completed[i]!);
     }
   }
   return parents;
@@ -281,6 +276,35 @@ function createdName(operations: Operations, i: number): string {
 /** The path by which an op of a multi is grouped. A sequential create counts for its parent. */
 function subName({ op, args }: SubOperation): string {
   return op === "create" && isSequential(args.mode) ? parentOf(args.path) : args.path;
+}
+
+interface Creation {
+  /** The path in the request. */
+  readonly path: string;
+  readonly mode: string;
+
+  /** The path of the new node; null if its sequence number is unknown. */
+  readonly name: string | null;
+}
+
+/** The creates of an operation: its own, or those of a multi. */
+export function createsIn(operations: Operations, i: number): Creation[] {
+  const creation = (path: string, mode: string, name: string | null | undefined): Creation => ({
+    path,
+    mode,
+    name: name ?? (isSequential(mode) ? null : path),
+  });
+
+  if (operations.op[i] === Op.create) {
+    return [creation(operations.path[i]!, MODES[operations.mode[i]!]!, operations.created[i])];
+  }
+
+  const { results, ops = [] } = operations.extra[i]!;
+  return ops.flatMap(({ op, args }, at) => {
+    const result = results?.[at];
+    const name = typeof result === "object" ? result.path : null;
+    return op === "create" ? [creation(args.path, args.mode, name)] : [];
+  });
 }
 
 export function isSequential(mode: string): boolean {

@@ -12,6 +12,7 @@
  */
 import type { History } from "../../history/history.ts";
 import { counted } from "../findings/describe.ts";
+import { isQuotaUsage } from "./beyond-the-model.ts";
 import { changedByKeeper } from "./changed-by-keeper.ts";
 import { ALL_RULES, Constraints, type Rules } from "./constraints.ts";
 import { isBuiltIn, problemOf } from "./entries.ts";
@@ -43,6 +44,12 @@ export interface SearchOptions {
   /** false: each partition is only searched alone, because the servers' logs tie them together. */
   readonly merges?: boolean;
 
+  /**
+   * Whether a partition without a result is left out, so that the others are still searched. The
+   * result is then "valid" for the others, and `undecided` names those that were left out.
+   */
+  readonly mayGiveUp?: boolean;
+
   /** Whether the order of the zxids is tried first. That saves time, and changes no result. */
   readonly triesZxids?: boolean;
 
@@ -65,6 +72,9 @@ export interface SearchVerdict {
 
   /** For each partition that had no result within the budgets, a sentence. */
   readonly undecided: readonly string[];
+
+  /** Whether it has given up on merging the orders of the partitions into one. */
+  readonly isUnmerged: boolean;
 
   /** null unless the result is "invalid". */
   readonly stuck: Stuck | null;
@@ -174,8 +184,9 @@ class PartitionedSearch {
   readonly #options: SearchOptions;
   readonly #hints: ZxidHints | null;
 
-  readonly #judged: readonly Group[];
+  #judged: readonly Group[];
   readonly #skipped: string[];
+  readonly #undecided: string[] = [];
 
   constructor(history: History, options: SearchOptions) {
     this.#constraints = new Constraints(history, options.rules ?? ALL_RULES);
@@ -187,7 +198,7 @@ class PartitionedSearch {
     // left-out.ts reports these znodes, unless the replay has judged them with the logs.
     const isChangedByKeeper = changedByKeeper(history.operations);
     const groups = partition(history)
-      .filter(({ paths }) => !paths.some(isChangedByKeeper))
+      .filter(({ paths }) => !paths.some((path) => isChangedByKeeper(path) || isQuotaUsage(path)))
       .map((part) => this.#groupOf(part, { triesZxids: true }));
 
     // When the leader has removed a node is known from the logs, and hard to find by a search.
@@ -253,7 +264,16 @@ class PartitionedSearch {
 
     const { invalid, open, solved } = searchInTurns(candidates, budgets, progress);
     if (invalid !== null) return { ...this.#verdict("invalid"), stuck: stuckOf(invalid) };
-    if (open.length > 0) return { ...this.#verdict("unknown"), undecided: open.map(whyOpen) };
+    if (open.length > 0 && !this.#options.mayGiveUp) {
+      return { ...this.#verdict("unknown"), undecided: open.map(whyOpen) };
+    }
+
+    // The parts of a joined group have had an order each.
+    if (open.length > 0 && areJoined) return { ...this.#verdict("valid"), isUnmerged: true };
+
+    const givenUp = new Set(open.map(({ partition }) => partition));
+    this.#judged = this.#judged.filter(({ partition }) => !givenUp.has(partition));
+    this.#undecided.push(...open.map(whyOpen));
 
     const searched = [...solved].map(([{ partition, problem }, search]) => ({
       partition,
@@ -322,7 +342,8 @@ class PartitionedSearch {
       partitions: searched.length,
       operations: searched.reduce((sum, { problem }) => sum + problem.entries.length, 0),
       skipped: this.#skipped,
-      undecided: [],
+      undecided: this.#undecided,
+      isUnmerged: false,
       stuck: null,
     };
   }

@@ -83,6 +83,12 @@ function follows(evidence: Evidence, violation: Violation, cause: Violation): bo
 }
 
 function probablyFollows(evidence: Evidence, violation: Violation, cause: Violation): boolean {
+  // A server with a wrong tree gives wrong answers, and has a wrong digest.
+  if (cause.diverged !== undefined) {
+    const answeredBy = evidence.history.operations.server[violation.ops[0] ?? -1];
+    return violation.rule === "digests" || answeredBy === cause.diverged.server;
+  }
+
   // Two rules object to the same answer.
   if (violation.ops.length > 0 && violation.ops[0] === cause.ops[0]) return true;
 

@@ -72,7 +72,7 @@ export function leftOutOf(
 /** The words for what the replay has counted, and the properties that it concerns. */
 const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
   refusal: (count) => ({
-    concerns: ["C1 linearizable writes"],
+    concerns: ["C1 linearizable writes", "C11 ACLs decide access"],
     leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits that are not known here`,
   }),
   "config watch": watchesThat("on /zookeeper/config"),
@@ -82,6 +82,10 @@ const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Cavea
   "subtree read": (count) => ({
     concerns: ["C6 reads return only written values"],
     leftOut: `${counted(count, "read")} of whole subtrees`,
+  }),
+  "quota usage": (count) => ({
+    concerns: ["C6 reads return only written values"],
+    leftOut: `${counted(count, "read")} of the usage of a quota`,
   }),
   "write of Keeper": (count) => ({
     concerns: OF_SEARCH,
@@ -154,7 +158,7 @@ function leftOutByAlgorithms(
   checks: Checks,
 ): { doubts: Doubt[]; caveats: Caveat[] } {
   const { replay, search, hasLogs, ignoresZxids } = checks;
-  const doubts = (search?.undecided ?? [])
+  const doubts = (search?.result === "unknown" ? search.undecided : [])
     .slice(0, MAX_NAMED)
     .map((summary): Doubt => ({ reason: "search too long", summary, concerns: OF_SEARCH }));
   if (hasLogs && replay !== null) return { doubts, caveats: [] };
@@ -184,8 +188,11 @@ function leftOutByAlgorithms(
 
   if (replay !== null) {
     // The replay has judged the znodes that the search has skipped, but not their lost writes.
-    const leftOut = skipped.map((why) => `unanswered writes to some znodes (${why})`);
-    caveats.push(...leftOut.map((what) => ({ concerns: OF_SEARCH, leftOut: what })));
+    if (skipped.length > 0) {
+      const why = skipped.length > 1 ? `for example, ${skipped[0]}` : skipped[0];
+      caveats.push({ concerns: OF_SEARCH, leftOut: `unanswered writes to some znodes (${why})` });
+    }
+    caveats.push(...leftToReplay(search));
     if (!replay.isPartial) caveats.push(...uncertainWatches(history, replay));
     return { doubts, caveats };
   }
@@ -212,6 +219,21 @@ function leftOutByAlgorithms(
     }
   }
   return { doubts, caveats };
+}
+
+/** Without logs, only the search can tell whether unanswered writes explain the later answers. */
+function leftToReplay(search: SearchVerdict | null): Caveat[] {
+  if (search?.result !== "valid") return [];
+
+  const groups = counted(search.undecided.length, "group");
+  const parts = [
+    ...(search.undecided.length > 0 ? [`unanswered writes in ${groups} of znodes`] : []),
+    ...(search.isUnmerged ? ["the order of unanswered writes across groups of znodes"] : []),
+  ];
+  return parts.map((part) => ({
+    concerns: OF_SEARCH,
+    leftOut: `${part} (no logs, and too much contention for the search)`,
+  }));
 }
 
 /** The operations and events that the search does not model. */

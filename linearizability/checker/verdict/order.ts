@@ -5,7 +5,7 @@
  * The only measure of time is the line of the history. A violation's _moment_ is the first line in
  * which a client can have noticed it.
  */
-import { min, rollup, sort } from "d3-array";
+import { bisectLeft, min, rollup, sort } from "d3-array";
 import type { History } from "../../history/history.ts";
 import { isOfSearch, type Property, type Violation } from "../findings/violation.ts";
 import type { MergedLog } from "../replay/logs/merged-log.ts";
@@ -51,12 +51,26 @@ export function earliestFirst(
     eventOf,
   );
 
-  return sort(violations, (violation) => moments.get(eventOf(violation)), rankOf, lineOf);
+  const sorted = sort(violations, (violation) => moments.get(eventOf(violation)), rankOf, lineOf);
+
+  // A server also diverges if it applies a txn that is wrong itself, and that txn explains more.
+  const [first] = sorted;
+  const isOfTxn = (rule: string) => RULES_OF_TXNS.includes(rule) || rule === "10 sessions";
+  const cause = sorted.find(
+    ({ rule, zxid }) => first?.diverged && isOfTxn(rule) && zxid === first.zxid,
+  );
+  return cause === undefined ? sorted : [...new Set([cause, ...sorted])];
 }
 
 /** A violation that has no place in the history comes after its end. */
 function momentOf(violation: Violation, history: History, log: MergedLog | null): number {
-  const { rule, anomaly, line, zxid, crashedServer } = violation;
+  const { rule, anomaly, line, zxid, crashedServer, diverged } = violation;
+
+  // A log has its times in whole milliseconds, so they are never too late.
+  if (diverged !== undefined) {
+    const { invoked, invokeLine, count } = history.operations;
+    return invokeLine[bisectLeft(invoked, diverged.us, 0, count) - 1] ?? 0;
+  }
 
   // These show that something went wrong, but neither what nor when.
   if (rule === "digests" || anomaly === "no legal order") return history.lines;

@@ -14,8 +14,9 @@ import {
   titleOf,
 } from "../findings/promises.ts";
 import { isRecordBroken, type Violation } from "../findings/violation.ts";
-import { describeExperience, momentsOf, resultOfProgram } from "../run/experience.ts";
+import { adviceFor, describeExperience, momentsOf, resultOfProgram } from "../run/experience.ts";
 import { describeFigures } from "../run/figures.ts";
+import { describeUnreached } from "../run/reach.ts";
 import { type Checked, describeServers, guaranteesOf } from "./results.ts";
 
 /** The lines above the violations: what was checked, and the result for each guarantee. */
@@ -69,6 +70,18 @@ export function findingLinesOf(
   ];
 }
 
+/** At most five lines that follow the verdict "valid", about what the run has not tried. */
+export function limitsOf({ verdict, reach, experience }: Judgement): string[] {
+  // Whoever checks a program has chosen its requests, and does not test the servers.
+  const rows = describeUnreached(reach);
+  if (verdict !== "valid" || experience !== null || rows.length === 0) return [];
+
+  return [
+    "This never occurred in the run, so the verdict says nothing about it:",
+    ...rows.map(([label, text]) => labelledLine(label, text)),
+  ];
+}
+
 function program({ experience }: Judgement): string[] {
   if (experience === null) return [];
 
@@ -88,9 +101,11 @@ export function programResultOf(judgement: Judgement): string[] {
 
   const moments = momentsOf(experience).map((row) => formatRow(row, [14], { indent: 2 }));
   const output = experience.failure?.output.map((line) => `  ${line}`) ?? [];
+  const advice = adviceFor(experience);
   return [
     ...(moments.length > 0 ? ["", "What the program met before it ended:", ...moments] : []),
     ...(output.length > 0 ? ["", "The program's last output:", ...output] : []),
+    ...(advice.length > 0 ? ["", ...advice] : []),
     "",
     describeServers(judgement),
     resultOfProgram(experience).text,
@@ -140,9 +155,11 @@ function checks(judgement: Judgement): Check[] {
 
   if (search !== null) {
     const size = `${counted(search.partitions, "group")} of znodes`;
+    const givenUp = search.result === "unknown" ? 0 : search.undecided.length;
+    const rest = givenUp > 0 ? `; ${givenUp} more had too much contention for it` : "";
     lines.push([
       "search",
-      `for a legal order of the values alone, in ${size}: ${search.result}`,
+      `for a legal order of the values alone, in ${size}: ${search.result}${rest}`,
       took.search,
     ]);
   }

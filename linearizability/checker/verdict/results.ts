@@ -5,7 +5,7 @@
 
 import { groups, range } from "d3-array";
 import type { History } from "../../history/history.ts";
-import { isRead, isWrite, Op, Outcome } from "../../history/operations.ts";
+import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import type { Judgement } from "../check-run.ts";
 import { counted } from "../findings/describe.ts";
 import {
@@ -19,6 +19,7 @@ import {
   type Unit,
 } from "../findings/promises.ts";
 import type { Property } from "../findings/violation.ts";
+import { isErrorOfAcl } from "../replay/answers/access.ts";
 import { Fate } from "../replay/timeline/timeline.ts";
 import { countsAsWork } from "../run/figures.ts";
 import { clientOf } from "../search/constraints.ts";
@@ -51,7 +52,7 @@ export interface Checked extends Pick<Guarantee, "name" | "statement"> {
 }
 
 /** These units are counted in the history, so that zero means that there was nothing to check. */
-const OF_HISTORY: readonly Unit[] = ["watch events", "syncs", "digests"];
+const OF_HISTORY: readonly Unit[] = ["watch events", "syncs", "digests", "ACL decisions"];
 
 /** The result for each guarantee, under two headings. */
 export function guaranteesOf(
@@ -100,6 +101,7 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
   const has = {
     zxids: replay !== null,
     logs: replay !== null && logs !== null,
+    settings: replay !== null && logs !== null && judgement.manifest.access !== undefined,
     traces: traces !== null && traces.result !== "not judged",
   };
   const doubt = doubts.find(({ concerns }) => concerns !== undefined && isConcerned(concerns));
@@ -108,7 +110,8 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
 
   const hasNothingToCheck = count === 0 && OF_HISTORY.includes(unit) && !isLeftOut;
   if (needs !== undefined && !has[needs] && !hasNothingToCheck) {
-    return ["not checked", `not checked: no ${needs}`];
+    const lacking = needs === "settings" && !has.logs ? "logs" : needs;
+    return ["not checked", `not checked: no ${lacking}`];
   }
   if (count === 0 && (unit !== "watch events" || !isLeftOut)) {
     return ["not exercised", "not exercised"];
@@ -189,11 +192,19 @@ function countsOf({ history, replay, manifest, experience }: Judgement): Record<
     "ephemeral nodes": range(operations.count).filter(
       (i) => wasExecuted(i) && createsEphemeral(operations, i),
     ).length,
+    "ACL decisions": range(operations.count).filter(
+      (i) => counts(i) && operations.isAnswered(i) && isAboutAcl(operations, i),
+    ).length,
     sessions: new Set(sessions).size,
     transactions: replay?.log?.count ?? 0,
     digests: digests.length,
     servers: manifest.servers.length,
   };
+}
+
+/** An open ACL allows everything, so only rejections and the requests about ACLs count. */
+function isAboutAcl({ op, err }: Operations, i: number): boolean {
+  return op[i] === Op.setACL || op[i] === Op.getACL || isErrorOfAcl(err[i]!);
 }
 
 /** The syncs that prove something. Without its zxid, a sync does so only by a read after it. */

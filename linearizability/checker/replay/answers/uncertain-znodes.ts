@@ -166,7 +166,7 @@ export class UncertainZnodes {
       }
 
       case "set": {
-        this.#ensureExists(path, stamp);
+        if (!tree.nodes.has(path)) this.#ensureExists(path, stamp);
         tree.write({ op: "setData", path, data, version: -1 }, stamp);
         if (version !== null) tree.nodes.set(path, { ...tree.nodes.get(path)!, version });
         return true;

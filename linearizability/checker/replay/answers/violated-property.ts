@@ -6,7 +6,7 @@
  */
 
 import { range } from "d3-array";
-import { parentOf, type ZnodeTree } from "../../../../spec/models/znode-tree.ts";
+import { parentOf, QUOTAS, type ZnodeTree } from "../../../../spec/models/znode-tree.ts";
 import { MODES } from "../../../history/format.ts";
 import type { History } from "../../../history/history.ts";
 import { isSubtreeRead, Op, STAT_WIDTH, StatOffset } from "../../../history/operations.ts";
@@ -68,7 +68,7 @@ export function blameWrite(
   const contradiction =
     hint === "Z1"
       ? `${write} is in the servers' logs with ${actual}. But it should be there with ${expected}.`
-      : `${write} ${outcome(actual)}. But it should have ${outcome(expected)}.`;
+      : `${write} ${outcomeInWords(actual)}. But it should have ${outcomeInWords(expected)}.`;
 
   return {
     property,
@@ -85,7 +85,7 @@ export function blameWrite(
 }
 
 /** A result as a verb. Error codes are in capitals, and a multi has one for each of its parts. */
-function outcome(result: string): string {
+export function outcomeInWords(result: string): string {
   if (result.startsWith("success")) return result.replace("success", "succeeded");
   if (!/^[A-Z]{2}/.test(result)) return `resulted in ${result}`;
 
@@ -306,9 +306,10 @@ function classifyNodeRead(
   }
 
   if (data !== undefined && writers.length === 0) {
+    const isUsage = operations.path[i]!.startsWith(QUOTAS) && node.data?.startsWith("count=");
     return {
       property: "C6 reads return only written values",
-      anomaly: "read of what was never written",
+      anomaly: isUsage ? "wrong usage of a quota" : "read of what was never written",
     };
   }
 

@@ -33,18 +33,16 @@ import {
   StatOffset,
 } from "../../../history/operations.ts";
 import { recordedValue, sizeOfValue } from "../../../history/values.ts";
-import { counted, describeDifference, quote } from "../../findings/describe.ts";
+import { counted, describeAcl, describeDifference, hex, quote } from "../../findings/describe.ts";
+import { clientsRequest } from "../../findings/phrases.ts";
 import type { Findings } from "../../findings/violation.ts";
 import { effectsOf } from "../requests/effects.ts";
-import {
-  isForLogins,
-  isUnderstood,
-  isUnderstoodInRequest,
-  type Logins,
-} from "../requests/logins.ts";
+import { isForLogins, type Logins } from "../requests/logins.ts";
 import { isFailedMulti, requestOf, writeOf } from "../requests/model-writes.ts";
+import { writesTo } from "../timeline/path-history.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "../timeline/timeline.ts";
 import type { WatchedChanges } from "../watches/watched-changes.ts";
+import { type Access, blameAccess, isErrorOfAcl } from "./access.ts";
 import {
   childOf,
   differenceOfKeeperRead,
@@ -58,6 +56,7 @@ import {
   blameKeeperRead,
   blameRead,
   blameWrite,
+  outcomeInWords,
   subjectOfWrite,
   type WriteFault,
 } from "./violated-property.ts";
@@ -66,6 +65,20 @@ import {
 const MAX_DIFFERENCES = 50;
 
 const NO_EFFECT: Outcome = { err: null };
+
+/** The fields of a Stat except the owner, the most telling one first. */
+const NUMBERS_OF_STAT = [
+  "version",
+  "czxid",
+  "mzxid",
+  "aversion",
+  "dataLength",
+  "ctime",
+  "mtime",
+  "cversion",
+  "pzxid",
+  "numChildren",
+] as const;
 
 /** Errors that a read cannot return. */
 const WRITE_ONLY_ERRORS: ReadonlySet<string> = new Set([
@@ -136,6 +149,9 @@ class Replay {
   /** The last operation that differed from the reference tree. */
   #wrongOp = -1;
 
+  /** What the write that is being replayed has met; undefined if its permissions are not judged. */
+  #access: Access | undefined;
+
   constructor(
     history: History,
     timeline: Timeline,
@@ -190,6 +206,8 @@ class Replay {
       caller: i < 0 ? undefined : this.#callerOf(i),
     };
 
+    this.#access = stamp.caller && this.#accessOf(i, stamp.caller);
+
     // The answer about an uncertain znode cannot be predicted, so the tree adopts it.
     if (this.#uncertainZnodes?.isUncertainWrite(i, zxid)) {
       this.#checkOwnZxid(i, zxid);
@@ -216,20 +234,14 @@ class Replay {
     // These checks need the tree as it is before the write.
     const ephemerals = txn?.type === OpCode.closeSession ? this.#tree.ephemeralsOf(owner) : null;
     if (txn !== null) this.#checkOwner(write, txn, owner, i, zxid);
-    if (
-      txn?.body.type === OpCode.deleteContainer &&
-      !this.#tree.isRemovable(txn.body.path, txn.time)
-    ) {
-      this.#reportImpossibleTxn(
-        txn,
-        `${txn.body.path} is neither a container that was emptied nor past its time to live`,
-        zxid,
-      );
-    }
+    if (txn?.body.type === OpCode.deleteContainer) this.#checkRemoval(txn, txn.body.path, zxid);
 
     const outcome = this.#tree.write(write, stamp);
     if (this.#tree.changes.length > 0)
       this.#watched.record(zxid, inOrderOf(txn, this.#tree.changes));
+    if (write.op === "setACL" && outcome.err === null) {
+      this.#watched.recordAcl(write.path, this.#tree.nodes.get(write.path)!.acl);
+    }
     if (ephemerals !== null && txn !== null) this.#checkClose(ephemerals, txn, zxid);
 
     // Without a request there is no answer to compare, but the txn must at least be applicable.
@@ -310,14 +322,28 @@ class Replay {
 
     const { path, extra } = this.#history.operations;
     const { keeperOps, ops = keeperOps ?? [] } = extra[i]!;
-    const isDecided = (named: string) => isUnderstood(this.#tree.nodes.get(named)?.acl);
+    const isDecided = (named: string) => logins.decide(this.#tree.nodes.get(named)?.acl);
 
     const named = [path[i]!, ...ops.map(({ args }) => args.path)];
     const isKnown =
-      isUnderstoodInRequest(this.#requestedAcl(i)) &&
+      logins.decideInRequest(this.#requestedAcl(i)) &&
       named.every((one) => isDecided(one) && isDecided(parentOf(one))) &&
       this.#descendantsConcerned(i).every(isDecided);
     return isKnown ? { ...access!, ids } : undefined;
+  }
+
+  #accessOf(i: number, caller: Caller): Access {
+    const { path, extra } = this.#history.operations;
+    const { keeperOps, ops = keeperOps } = extra[i]!;
+
+    const acls = new Map<string, readonly Acl[]>();
+    for (const named of ops?.map(({ args }) => args.path) ?? [path[i]!]) {
+      for (const one of [named, parentOf(named)]) {
+        const node = this.#tree.nodes.get(one);
+        if (node !== undefined) acls.set(one, node.acl);
+      }
+    }
+    return { caller, acls };
   }
 
   /** The znodes below its path whose ACLs a request of ClickHouse Keeper depends on. */
@@ -346,7 +372,8 @@ class Replay {
 
     // A server also refuses an ACL that becomes too long when its logins replace the `auth`
     // entries.
-    const mayGrow = caller.ids.length > 0 && this.#requestedAcl(i).some(isForLogins);
+    const hasLogins = caller.ids.some(({ scheme }) => scheme === "digest");
+    const mayGrow = hasLogins && this.#requestedAcl(i).some(isForLogins);
     return err[i] === "INVALIDACL" && mayGrow;
   }
 
@@ -466,17 +493,21 @@ class Replay {
         this.#reportWrongWrite(i, outcome.path ?? "", result.path, "C3");
         return;
       }
-      if (
-        result.stat?.version !== undefined &&
-        outcome.stat !== undefined &&
-        result.stat.version !== outcome.stat.version
-      ) {
-        const { keeperOps, ops = keeperOps! } = operations.extra[i]!;
-        const describe = (version: number) => `version ${version} of ${ops[at]!.args.path}`;
-        const expected = describe(outcome.stat.version);
-        this.#reportWrongWrite(i, expected, describe(result.stat.version), "C3");
-        return;
-      }
+
+      // Without logs, the rest of a Stat may depend on unanswered writes to the children.
+      const fields = this.#timeline.txn === null ? (["version"] as const) : NUMBERS_OF_STAT;
+      const field = fields.find(
+        (name) =>
+          outcome.stat && (result.stat?.[name] ?? outcome.stat[name]) !== outcome.stat[name],
+      );
+      if (field === undefined) continue;
+
+      const { keeperOps, ops = keeperOps! } = operations.extra[i]!;
+      const describe = (value: number) =>
+        `${field} ${formatField(field, value)} of ${ops[at]!.args.path}`;
+      const expected = describe(outcome.stat![field]);
+      this.#reportWrongWrite(i, expected, describe(result.stat![field]!), "C3");
+      return;
     }
   }
 
@@ -487,8 +518,26 @@ class Replay {
     actual: string,
     hint: "C1" | "C3" | "C10" = "C1",
   ): void {
-    if (!this.#recordWrongOp(i)) return;
-    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, actual, hint));
+    if (this.#recordWrongOp(i)) this.#blameWrite(i, expected, actual, hint);
+  }
+
+  #blameWrite(i: number, expected: string, actual: string, hint: WriteFault): void {
+    const [history, timeline] = [this.#history, this.#timeline];
+    if (this.#access === undefined || !(isErrorOfAcl(expected) || isErrorOfAcl(actual))) {
+      this.#findings.add(blameWrite(history, timeline, i, expected, actual, hint));
+      return;
+    }
+
+    const path = subjectOfWrite(history, i, expected);
+    this.#findings.add(
+      blameAccess(history, timeline, i, this.#access, {
+        anomaly: isErrorOfAcl(expected) ? "write without permission" : "write wrongly rejected",
+        contradiction: `${outcomeInWords(actual)}. But it should have ${outcomeInWords(expected)}`,
+        paths: [path, parentOf(path)],
+        expected,
+        actual,
+      }),
+    );
   }
 
   /**
@@ -532,7 +581,7 @@ class Replay {
 
     // The client may have been told something else, or nothing.
     const logged = hint === "Z1" ? actual : `${actual}, as the logs show`;
-    this.#findings.add(blameWrite(this.#history, this.#timeline, i, expected, logged, hint));
+    this.#blameWrite(i, expected, logged, hint);
     return false;
   }
 
@@ -633,6 +682,12 @@ class Replay {
     if (listsOwned(body.paths, owned, this.#settings.juteMaxBuffer)) return;
 
     const { expected, actual } = describeDifference(owned, body.paths);
+    const { paths } = body;
+    const wrong =
+      paths.find((it) => !owned.includes(it)) ?? owned.find((it) => !paths.includes(it));
+    const last = wrong === undefined ? null : this.#lastChangeOf(wrong, zxid);
+    const background = last === null ? "" : ` The last change of ${wrong} was ${last}.`;
+
     this.#findings.add({
       property: "S4 a close deletes exactly the session's ephemerals",
       rule: "10 sessions",
@@ -640,13 +695,38 @@ class Replay {
       summary:
         `When the session ${this.#history.operations.sessions.text(sessionId)} ended, the ` +
         `servers deleted the wrong ephemeral nodes. Transaction ${formatZxid(zxid as Zxid)} ` +
-        `has ${actual}. But it should have ${expected}.`,
+        `has ${actual}. But it should have ${expected}.${background}`,
       expected,
       actual,
       ops: [],
       line: -1,
       zxid,
     });
+  }
+
+  /** Checks that the leader removes only an emptied container, or a node past its time to live. */
+  #checkRemoval(txn: Txn, path: string, zxid: number): void {
+    if (this.#tree.isRemovable(path, txn.time)) return;
+
+    const [child] = this.#tree.nodes.get(path)?.children ?? [];
+    const culprit = child === undefined ? path : `${path}/${child}`;
+    const reason =
+      child === undefined
+        ? `${path} is neither a container that was emptied nor past its time to live`
+        : `${path} has the child ${culprit}`;
+
+    const last = this.#lastChangeOf(culprit, zxid);
+    this.#reportImpossibleTxn(txn, last === null ? reason : `${reason}, since ${last}`, zxid);
+  }
+
+  /**
+   * The last request that has changed a znode before this zxid, in words; null if there is none.
+   */
+  #lastChangeOf(path: string, zxid: number): string | null {
+    const writes = writesTo(path, this.#history, this.#timeline);
+    const last = writes.findLast((write) => write.zxid < zxid);
+    if (last === undefined || last.op < 0) return null;
+    return `${clientsRequest(this.#history.operations, last.op)} (transaction ${hex(last.zxid)})`;
   }
 
   /** Reports a txn that was logged as successful, but that the reference tree cannot apply. */
@@ -760,18 +840,23 @@ class Replay {
       return;
     }
 
-    const mayRead =
-      acl === undefined ||
-      (op[i] === Op.getACL ? shownAcl(caller, acl) !== null : may(caller, "read", acl));
-    if (mayRead !== (err === "")) {
-      this.#reportWrongRead(i, mayRead ? "no refusal" : "NOAUTH", err || "an answer");
-      return;
-    }
+    const report = (anomaly: string, expected: string, actual: string): void => {
+      if (!this.#recordWrongOp(i)) return;
 
-    if (op[i] !== Op.getACL || err !== "" || acl === undefined) return;
-    const expected = describePermissions(acl);
-    const actual = describePermissions(extra[i]!.acl ?? []);
-    if (expected !== actual) this.#reportWrongRead(i, expected, actual);
+      const contradiction = `got ${actual}. But it should have got ${expected}`;
+      const facts = { anomaly, contradiction, expected, actual, paths: [path] };
+      const access = this.#accessOf(i, caller);
+      this.#findings.add(blameAccess(this.#history, this.#timeline, i, access, facts));
+    };
+
+    const shown = acl && op[i] === Op.getACL ? shownAcl(caller, acl) : undefined;
+    const mayRead = acl === undefined || (shown === undefined ? may(caller, "read", acl) : !!shown);
+    if (!mayRead && err === "") report("read without permission", "NOAUTH", "an answer");
+    if (mayRead && err !== "") report("read wrongly rejected", "an answer", err);
+    if (!shown || err !== "") return;
+
+    const [expected, actual] = [describeAcl(shown), describeAcl(extra[i]!.acl ?? [])];
+    if (expected !== actual) report("wrong ACL", expected, actual);
   }
 
   #isListOf(i: number, node: ModelNode): boolean {
@@ -884,10 +969,6 @@ class Replay {
 
 function isOpenToReaders(acl: readonly Acl[] | undefined): boolean {
   return acl?.some(({ scheme, perms }) => scheme === "world" && perms & Perms.READ) ?? false;
-}
-
-function describePermissions(acl: readonly { perms: number }[]): string {
-  return `permissions ${acl.map(({ perms }) => perms)}`;
 }
 
 /** Whether an ephemeralOwner marks a container or a TTL node. The model shows 0 for these. */

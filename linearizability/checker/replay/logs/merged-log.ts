@@ -176,11 +176,25 @@ export function mergeLogs(
   );
 
   // The last txns before a gap are dropped if nothing shows that they were committed.
-  const doubtful = found.filter(({ certain, before }) => certain < before);
-  const isDoubtful = (zxid: number): boolean =>
-    doubtful.some(({ certain, before }) => zxid > certain && zxid <= before);
-  const rows = doubtful.length === 0 ? agreed : without(agreed, isDoubtful);
-  return new MergedLog(logs, rows, orphans, found, unsettled, answered);
+  const logWith = (gaps: readonly LogGap[]): MergedLog => {
+    const doubtful = gaps.filter(({ certain, before }) => certain < before);
+    const isDoubtful = (zxid: number): boolean =>
+      doubtful.some(({ certain, before }) => zxid > certain && zxid <= before);
+    const rows = doubtful.length === 0 ? agreed : without(agreed, isDoubtful);
+    return new MergedLog(logs, rows, orphans, gaps, unsettled, answered);
+  };
+
+  // The digest after the gap shows that too, if it fits only with these txns.
+  let gaps = found;
+  let log = logWith(gaps);
+  for (const [at, gap] of found.entries()) {
+    if (at !== log.bridges.length || gap.certain === gap.before) continue;
+
+    const withTail = gaps.with(at, { ...gap, certain: gap.before });
+    const other = logWith(withTail);
+    if (other.bridges.length > at) [gaps, log] = [withTail, other];
+  }
+  return log;
 }
 
 function checkOrder(log: ServerLog, findings: Findings): void {
@@ -502,12 +516,15 @@ function countBridgedGaps(
     const { digest } = database;
     database.apply(txn);
 
-    const { certain, next } = gaps[bridged]!;
-    if (txn.zxid !== next) continue;
-    if (txn.digest?.version !== DIGEST_VERSION || !database.agreesWith(txn.digest)) break;
-    const hidesNothing = database.agreesWith(digest) || answered(next - 1) <= certain;
-    if (!hidesNothing) break;
-    bridged++;
+    // The txn of a refused write has no digest, and changes nothing. So the next one decides.
+    if (txn.zxid < gaps[bridged]!.next || txn.digest === null) continue;
+    if (txn.digest.version !== DIGEST_VERSION || !database.agreesWith(txn.digest)) break;
+
+    for (; bridged < gaps.length && gaps[bridged]!.next <= txn.zxid; bridged++) {
+      const { certain, next } = gaps[bridged]!;
+      const hidesNothing = database.agreesWith(digest) || answered(next - 1) <= certain;
+      if (!hidesNothing) return bridged;
+    }
   }
   return bridged;
 }

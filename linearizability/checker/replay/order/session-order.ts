@@ -8,6 +8,7 @@
  * `orderedAt[i]` is the zxid at which a write took effect, or -1.
  */
 
+import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../../history/history.ts";
 import { isOutOfBand, isWrite, Op, Outcome } from "../../../history/operations.ts";
 import { hex } from "../../findings/describe.ts";
@@ -104,13 +105,26 @@ export function checkSessionOrder(
     }
     if (written < 0 || orderedAt[i]! > orderedAt[written]!) client.written = i;
 
-    if (skipped >= 0 && conn[skipped] === conn[i]) {
+    if (skipped >= 0 && conn[skipped] === conn[i] && !followsExpiry(i)) {
       const summary =
         `Client ${operations.proc[i]} sent its ${request(operations, skipped)}, and then its ` +
         `${request(operations, i)} on the same connection. But the servers executed only the ` +
         "second one. A broken connection may lose only the last requests.";
       report("C2 FIFO client order", "hole in the applied prefix", i, skipped, summary);
     }
+  }
+
+  /**
+   * The writes of an expired session may be rejected without a txn. But a request to close it
+   * becomes a txn all the same, and so does a multi without parts.
+   */
+  function followsExpiry(i: number): boolean {
+    const { count, zxids, op, session, txn } = timeline;
+    for (let row = 0; row < count && zxids[row]! < orderedAt[i]!; row++) {
+      const isOfLeader = op[row]! < 0 && session[row] === operations.session[i];
+      if (isOfLeader && txn?.(row).type === OpCode.closeSession) return true;
+    }
+    return false;
   }
 
   /** Whether an unanswered write has left the client, and certainly did not take effect. */

@@ -5,6 +5,7 @@
  */
 import { may } from "../../../../spec/models/permissions.ts";
 import type { Acl, Id } from "../../../../spec/vocabulary.ts";
+import type { LoginArgs } from "../../../history/format.ts";
 import { Op, type Operations, Outcome } from "../../../history/operations.ts";
 import { PSEUDONYMOUS_ID } from "../../../history/values.ts";
 
@@ -13,7 +14,8 @@ import { PSEUDONYMOUS_ID } from "../../../history/values.ts";
  */
 const SUPER_USER = "super:";
 
-const NO_IDS: readonly Id[] = [];
+/** An IPv4 address or subnet, valid or not. The reference model knows no other addresses. */
+const IPV4 = /^[\d./]+$/;
 
 export class Logins {
   readonly #operations: Operations;
@@ -21,8 +23,12 @@ export class Logins {
   /** By client: its logins that were not refused. */
   readonly #logins = new Map<number, number[]>();
 
-  constructor(operations: Operations) {
+  /** The identity that every client has by its address, if that is known. */
+  readonly #ofAddress: readonly Id[];
+
+  constructor(operations: Operations, clientAddress?: string) {
     this.#operations = operations;
+    this.#ofAddress = clientAddress === undefined ? [] : [{ scheme: "ip", id: clientAddress }];
 
     const { op, outcome, proc } = operations;
     for (let i = 0; i < operations.count; i++) {
@@ -40,7 +46,7 @@ export class Logins {
   idsOf(i: number): readonly Id[] | undefined {
     const { proc, conn, outcome, invoked, ended, extra } = this.#operations;
     const logins = this.#logins.get(proc[i]!);
-    if (logins === undefined) return NO_IDS;
+    if (logins === undefined) return this.#ofAddress;
 
     const ids = new Map<string, Id>();
     for (const login of logins) {
@@ -50,31 +56,48 @@ export class Logins {
       // A server handles a login at once, so it may overtake the requests that still wait.
       if (login > i && invoked[login]! > ended[i]!) continue;
 
-      const { scheme, id } = extra[login]!.login!;
-      const isUnderstood = id !== undefined && !id.startsWith(SUPER_USER);
-      if (login > i || outcome[login] !== Outcome.ok || !isUnderstood) return undefined;
-      ids.set(id, { scheme, id });
+      const id = extra[login]!.login!;
+      if (login > i || outcome[login] !== Outcome.ok || !isUnderstoodLogin(id)) return undefined;
+      ids.set(id.id, id);
     }
-    return [...ids.values()];
+    return [...this.#ofAddress, ...ids.values()];
   }
 
   /** Whether the client of operation `i` may certainly read a znode with this ACL. */
   mayRead(i: number, acl: readonly Acl[]): boolean {
-    const caller = { ids: this.idsOf(i) ?? NO_IDS, skipAcl: false, enforceQuota: false };
+    const caller = { ids: this.idsOf(i) ?? this.#ofAddress, skipAcl: false, enforceQuota: false };
     return may(caller, "read", acl);
+  }
+
+  /** Whether this client certainly may not read a znode with this ACL, up to this line. */
+  mayNeverRead(proc: number, line: number, acl: readonly Acl[]): boolean {
+    const { invokeLine, extra } = this.#operations;
+    const sent = (this.#logins.get(proc) ?? []).filter((login) => invokeLine[login]! < line);
+    const ids = sent.map((login) => extra[login]!.login!);
+    if (!ids.every(isUnderstoodLogin) || !this.decide(acl)) return false;
+
+    const caller = { ids: [...this.#ofAddress, ...ids], skipAcl: false, enforceQuota: false };
+    return !may(caller, "read", acl);
+  }
+
+  /** Whether the recorded logins decide to whom each entry of a znode's ACL applies. */
+  decide(acl: readonly Acl[] = []): boolean {
+    return acl.every(
+      ({ scheme, id }) =>
+        scheme === "world" ||
+        (scheme === "digest" && PSEUDONYMOUS_ID.test(id)) ||
+        (scheme === "ip" && this.#ofAddress.length > 0 && IPV4.test(id)),
+    );
+  }
+
+  /** The same for the ACL in a request, where the scheme `auth` stands for the client's logins. */
+  decideInRequest(acl: readonly Acl[]): boolean {
+    return this.decide(acl.filter((entry) => !isForLogins(entry)));
   }
 }
 
-/** Whether the recorded logins decide to whom each entry of a znode's ACL applies. */
-export function isUnderstood(acl: readonly Acl[] = []): boolean {
-  return acl.every(
-    ({ scheme, id }) => scheme === "world" || (scheme === "digest" && PSEUDONYMOUS_ID.test(id)),
-  );
-}
-
-/** The same for the ACL in a request, where the scheme `auth` stands for the client's logins. */
-export function isUnderstoodInRequest(acl: readonly Acl[] = []): boolean {
-  return isUnderstood(acl.filter((entry) => !isForLogins(entry)));
+function isUnderstoodLogin(login: LoginArgs): login is Id {
+  return login.id !== undefined && !login.id.startsWith(SUPER_USER);
 }
 
 export function isForLogins({ scheme }: Acl): boolean {

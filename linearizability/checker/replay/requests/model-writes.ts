@@ -3,6 +3,7 @@
  * ZooKeeper in `spec/models`) can apply.
  */
 
+import { withoutDuplicates } from "../../../../spec/models/permissions.ts";
 import type { CreateMode, SubWrite, Write } from "../../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../../spec/vocabulary.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
@@ -24,7 +25,7 @@ export function requestOf(operations: Operations, i: number): Write | null {
     case Op.create: {
       const extra = operations.extra[i]!;
       const mode = modeOf(MODES[operations.mode[i]!]!, extra.ttlMs);
-      return { op: "create", path, data: operations.data[i]!, acl: extra.acl ?? OPEN, mode };
+      return { op: "create", path, data: operations.data[i]!, acl: aclOf(extra), mode };
     }
 
     case Op.delete:
@@ -32,7 +33,7 @@ export function requestOf(operations: Operations, i: number): Write | null {
     case Op.setData:
       return { op: "setData", path, data: operations.data[i]!, version };
     case Op.setACL:
-      return { op: "setACL", path, acl: operations.extra[i]!.acl ?? OPEN, version };
+      return { op: "setACL", path, acl: aclOf(operations.extra[i]!), version };
     case Op.multi:
       return { op: "multi", ops: (operations.extra[i]!.ops ?? []).map(subRequest) };
     case Op.closeSession:
@@ -49,7 +50,7 @@ export function subRequest({ op, args }: SubOperation): SubWrite {
     op,
     path: args.path,
     data: args.data,
-    acl: args.acl ?? OPEN,
+    acl: aclOf(args),
     mode: modeOf(args.mode, args.ttlMs),
   };
 }
@@ -149,4 +150,9 @@ export function mayCause(operations: Operations, i: number, logged: Write): bool
 /** A multi that failed is logged as a multi txn that contains errors. */
 export function isFailedMulti({ body }: Txn): boolean {
   return body.type === OpCode.multi && body.txns.some(({ type }) => type === OpCode.error);
+}
+
+/** The reference tree removes duplicates only if it knows the caller, so they are removed here. */
+function aclOf({ acl }: { readonly acl?: readonly Acl[] | undefined }): readonly Acl[] {
+  return acl === undefined ? OPEN : withoutDuplicates(acl);
 }

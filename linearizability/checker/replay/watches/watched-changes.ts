@@ -3,11 +3,13 @@
  * (watches.ts) then compares them with the events that the clients received.
  */
 
+import { bisector } from "d3-array";
 import type { Change } from "../../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../../spec/vocabulary.ts";
+import type { WatchEvent } from "../../../history/format.ts";
 import type { History } from "../../../history/history.ts";
-import { Op } from "../../../history/operations.ts";
+import { isWrite, Op, type Operations, Outcome } from "../../../history/operations.ts";
 import type { HiddenTxns } from "../timeline/hidden-txns.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { UncertainState } from "../timeline/uncertain-state.ts";
@@ -17,7 +19,12 @@ export interface WatchedChange {
   readonly zxid: number;
   readonly kind: Change["kind"];
   readonly path: string;
+
+  /** The znode's ACL at that moment, if it is known. */
+  readonly acl?: readonly Acl[] | undefined;
 }
+
+const BY_ZXID = bisector((change: WatchedChange) => change.zxid);
 
 export class WatchedChanges {
   /** By path, in order. */
@@ -35,7 +42,7 @@ export class WatchedChanges {
   readonly hidden: HiddenTxns | null;
 
   /** Prepares for all watches in the history. */
-  constructor({ operations }: History, { uncertain }: Timeline, hidden: HiddenTxns | null) {
+  constructor({ operations }: History, { uncertain, txn }: Timeline, hidden: HiddenTxns | null) {
     this.#uncertain = uncertain;
     this.hidden = hidden;
 
@@ -52,6 +59,34 @@ export class WatchedChanges {
         for (const path of paths) lists.set(path, []);
       }
     }
+
+    if (txn === null) this.#addRequestedAcls(operations);
+  }
+
+  /** Without logs, a znode may have had any ACL that a request has asked for, even a lost one. */
+  #addRequestedAcls({ count, op, outcome, path, created, extra }: Operations): void {
+    for (let i = 0; i < count; i++) {
+      if (!isWrite(op[i]!) || outcome[i] === Outcome.fail) continue;
+
+      const { acl, keeperOps, ops = keeperOps } = extra[i]!;
+      const targets: readonly { path: string; acl?: readonly Acl[] | undefined }[] = ops?.map(
+        ({ args }) => args,
+      ) ?? [{ path: created[i] ?? path[i]!, acl }];
+
+      for (const target of targets) {
+        if (target.acl === undefined || !target.path.startsWith("/")) continue;
+        for (const list of this.#listsFor(target.path)) this.#addAcl(list, target.acl);
+      }
+    }
+  }
+
+  /** The lists of the watches that can report a change of this path. */
+  #listsFor(path: string): WatchedChange[][] {
+    const lists = [this.#changes.get(path)];
+    for (let root = path; root !== ""; root = root === "/" ? "" : parentOf(root)) {
+      lists.push(this.#below.get(root));
+    }
+    return lists.filter((list) => list !== undefined);
   }
 
   /** Records the changes that the txn with this zxid has made. */
@@ -72,15 +107,31 @@ export class WatchedChanges {
 
   #add(list: WatchedChange[] | undefined, zxid: number, { kind, path, acl }: Change): void {
     if (list === undefined) return;
-    list.push({ zxid, kind, path });
-
-    if (!this.#acls.has(list)) this.#acls.set(list, new Map());
-    this.#acls.get(list)!.set(JSON.stringify(acl ?? null), acl);
+    list.push({ zxid, kind, path, acl });
+    this.#addAcl(list, acl);
   }
 
   /** The ACLs that the znodes had at these changes. undefined stands for an unknown one. */
   aclsOf(changes: readonly WatchedChange[]): (readonly Acl[] | undefined)[] {
     return [...(this.#acls.get(changes)?.values() ?? [])];
+  }
+
+  /** A setACL fires no watch. But its ACL may hide the event for a watch that is restored later. */
+  recordAcl(path: string, acl: readonly Acl[]): void {
+    const list = this.#changes.get(path);
+    if (list !== undefined) this.#addAcl(list, acl);
+  }
+
+  #addAcl(list: WatchedChange[], acl: readonly Acl[] | undefined): void {
+    if (!this.#acls.has(list)) this.#acls.set(list, new Map());
+    this.#acls.get(list)!.set(JSON.stringify(acl ?? null), acl);
+  }
+
+  /** The changes that an event with a zxid may report, whichever watch has caused it. */
+  reportedBy({ zxid, type, path }: WatchEvent): WatchedChange[] {
+    return this.#listsFor(path)
+      .flatMap((list) => list.slice(BY_ZXID.left(list, zxid), BY_ZXID.right(list, zxid)))
+      .filter((change) => change.kind === type && change.path === path);
   }
 
   /** Whether watches on this path can be judged. */

@@ -14,8 +14,8 @@ import { least, range, sort } from "d3-array";
 import type { Connection, WatchEvent } from "../../../history/format.ts";
 import type { History, WithLine } from "../../../history/history.ts";
 import { Op, Outcome } from "../../../history/operations.ts";
-import { hex } from "../../findings/describe.ts";
-import { clientsRequest, describeChange, did, request } from "../../findings/phrases.ts";
+import { describeAcl, hex } from "../../findings/describe.ts";
+import { clientDid, clientsRequest, describeChange, did, request } from "../../findings/phrases.ts";
 import type { Findings, LeftOut, Property, Violation } from "../../findings/violation.ts";
 import { lowerBound } from "../logs/merged-log.ts";
 import type { Logins } from "../requests/logins.ts";
@@ -40,6 +40,15 @@ const WATCH_NAMES: Readonly<Record<WatchKind, string>> = {
 
 const NEVER = Number.POSITIVE_INFINITY;
 
+/** What is known of the servers. Versions of Apache ZooKeeper differ in both points. */
+interface KnownServers {
+  /** They send no event about a znode to a client that may not read it. */
+  readonly checksAcls: boolean;
+
+  /** They answer a removeWatches with NOWATCHER exactly if the client has no such watch. */
+  readonly isZoetrope: boolean;
+}
+
 /** Checks the watch events of all clients against the `changes` that the replay has collected. */
 export function checkWatches(
   history: History,
@@ -47,8 +56,9 @@ export function checkWatches(
   changes: WatchedChanges,
   logins: Logins,
   findings: Findings,
+  servers: KnownServers = { checksAcls: false, isZoetrope: false },
 ): void {
-  new WatchCheck(history, timeline, changes, logins, findings).run();
+  new WatchCheck(history, timeline, changes, logins, findings, servers).run();
 }
 
 /** One client with its current connection. */
@@ -110,6 +120,7 @@ class WatchCheck {
   readonly #changes: WatchedChanges;
   readonly #logins: Logins;
   readonly #findings: Findings;
+  readonly #servers: KnownServers;
   readonly #clients = new Map<number, Client>();
 
   /** The overdue watches whose event never came. */
@@ -124,7 +135,9 @@ class WatchCheck {
     changes: WatchedChanges,
     logins: Logins,
     findings: Findings,
+    servers: KnownServers,
   ) {
+    this.#servers = servers;
     this.#history = history;
     this.#timeline = timeline;
     this.#changes = changes;
@@ -385,7 +398,7 @@ class WatchCheck {
         if (ok) setWatch(operations.extra[i]!.watches as WatchKind);
         return;
       case Op.removeWatches:
-        if (ok) this.#remove(client, i);
+        this.#onRemoval(client, i);
         return;
       case Op.closeSession:
         client.watches.clear();
@@ -446,10 +459,40 @@ class WatchCheck {
     }
   }
 
+  /** Handles the answer to a removeWatches, which also says whether the server had the watch. */
+  #onRemoval(client: Client, i: number): void {
+    const { operations } = this.#history;
+    const path = operations.path[i]!;
+    const isOk = operations.outcome[i] === Outcome.ok;
+    if (!isOk && operations.err[i] !== "NOWATCHER") return;
+
+    const isJudged =
+      this.#servers.isZoetrope &&
+      !client.hasUnknownWatches &&
+      !client.unjudgedPaths.has(path) &&
+      !client.unjudged.has(belowOf(path)) &&
+      this.#changes.isCertain(path, true) &&
+      ![...client.possible].some((watch) => watch.path === path);
+    if (!isOk && !isJudged) return;
+
+    const [removed] = this.#remove(client, i);
+    if (!isJudged || isOk === (removed !== undefined)) return;
+
+    const truth = removed
+      ? `it had a ${WATCH_NAMES[removed.kind]} ${path}, which had not fired`
+      : "it had no such watch, so the answer should have been NOWATCHER";
+    const [line, zxid] = [operations.completeLine[i]!, operations.zxid[i]!];
+    this.#report("W3 one event per change", "wrong answer about a watch", line, zxid, path, {
+      ops: removed ? [i, removed.op] : [i],
+      summary: `${clientDid(operations, i)}. But ${truth}.`,
+    });
+  }
+
   /** Applies a removeWatches, and returns the watches that it has removed. */
   #remove(client: Client, i: number): Watch[] {
     const { operations } = this.#history;
     const type = operations.extra[i]!.watches;
+    const isOfOneShot = type === "data" || type === "children";
     const removed: Watch[] = [];
 
     for (const [key, watch] of client.watches) {
@@ -460,7 +503,7 @@ class WatchCheck {
       if (type === "any" || type === (isPersistent ? kind : table)) {
         client.watches.delete(key);
         removed.push(watch);
-      } else if (isPersistent && (type === "data" || type === "children")) {
+      } else if (isPersistent && isOfOneShot && !this.#servers.isZoetrope) {
         // Before 3.9, these types remove a part of a persistent watch too.
         this.#leaveOut(client, kind, path, "partly removed watch");
       }
@@ -518,6 +561,7 @@ class WatchCheck {
     const client = this.#client(event.proc, index, event.conn);
     if (isEarlier(event.conn, client) || event.path === CONFIG_PATH) return;
 
+    if (this.#servers.checksAcls) this.#checkPermission(event);
     if (!this.#changes.isCertain(event.path, false) || this.#matchOverdue(client, event)) return;
 
     // One event can serve several watches. It reports the earliest change that any of them awaits.
@@ -559,6 +603,23 @@ class WatchCheck {
     if (hasKnownCause) this.#checkOrder(client, event, matched, { isCatchingUp });
     client.recent.push(event);
     if (client.recent.length > MAX_RECENT_EVENTS) client.recent.shift();
+  }
+
+  /** An event tells of a znode, so it needs the permission to read that znode (CVE-2024-23944). */
+  #checkPermission(event: WithLine<WatchEvent>): void {
+    const { proc, line, zxid, path } = event;
+    const acls = this.#changes.reportedBy(event).map(({ acl }) => acl);
+    const isForbidden = (acl: (typeof acls)[number]) =>
+      acl !== undefined && this.#logins.mayNeverRead(proc, line, acl);
+    if (acls.length === 0 || !acls.every(isForbidden)) return;
+
+    this.#report("C11 ACLs decide access", "event without permission", line, zxid, path, {
+      ops: this.#causeOf(zxid),
+      blamesLine: true,
+      summary:
+        `${describeEvent(event)}. But the ACL of ${path} was ${describeAcl(acls[0]!)}, which ` +
+        "does not let that client read it.",
+    });
   }
 
   /** Whether the event must stem from a recorded change, and from a watch that is judged. */
