@@ -39,7 +39,7 @@ const PLAN: RunPlan = {
     system: systemOf({}),
     servers: 3,
     seconds: 9,
-    workloads: ["register", "watch"],
+    workloads: ["register", "lock"],
     nemeses: ["kill-leader"],
   }),
   holdMs: 1000,

@@ -30,6 +30,7 @@ import {
   type Role,
   type Testbed,
 } from "./testbed.ts";
+import { followStates } from "./trace-tail.ts";
 import { until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
@@ -77,6 +78,8 @@ const SETTINGS = [
   "preAllocSize=512",
   "zoetrope.scrubInterval=0",
 ];
+
+const TRACE_FILE = "trace.jsonl";
 
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
@@ -175,6 +178,15 @@ export class Cluster extends Ensemble implements Testbed {
 
   role(server: ServerProcess): Role {
     return this.#roles.of(server);
+  }
+
+  watchStates(listener: (server: Machine, state: string) => void): () => void {
+    const ends = this.servers.map((server) =>
+      followStates(join(server.directory, TRACE_FILE), (state) => listener(server, state)),
+    );
+    return () => {
+      for (const end of ends) end();
+    };
   }
 
   /** The leader as last observed; waits for one if none is known. */
@@ -327,7 +339,7 @@ function configOf(
     ...SETTINGS,
     // Steps of the charts, for trace validation.
     ...(systemAt(own, options).kind === "zoetrope"
-      ? [`zoetrope.traceFile=${join(directory, "trace.jsonl")}`]
+      ? [`zoetrope.traceFile=${join(directory, TRACE_FILE)}`]
       : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
     `admin.serverPort=${own.admin}`,

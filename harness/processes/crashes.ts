@@ -40,9 +40,10 @@ export class Crashes {
     this.#lastErrors.delete(server);
   }
 
-  /** Remembers the first sentence of an error in Zoetrope's log. */
+  /** Remembers the first sentence of an error in Zoetrope's log, or its failed assertion. */
   logged(server: number, line: string): void {
-    const error = /^\S+ ERROR (.{1,300}?)(?:\. |\.?$)/.exec(line)?.[1];
+    const assertion = /^\S+ ERROR .*(The code expected this: .{1,300}?)\.?\\n/.exec(line)?.[1];
+    const error = assertion ?? /^\S+ ERROR (.{1,300}?)(?:\. |\.?$)/.exec(line)?.[1];
     if (error !== undefined) this.#lastErrors.set(server, error);
   }
 

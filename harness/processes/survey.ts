@@ -4,6 +4,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { connect, ErrorCode, type ZooKeeper, ZooKeeperError } from "../../src/client/index.ts";
+import { OpCode, WatcherType } from "../../src/common/protocol/opcodes.ts";
+import { sendRequest } from "../requests/send-request.ts";
 import { within } from "./until.ts";
 
 const ANSWER_WITHIN_MS = 10_000;
@@ -18,6 +20,15 @@ const OPTIONAL = {
   createContainer: (zk, path) => zk.create(path, null, { container: true }),
   createTTL: (zk, path) => zk.create(path, null, { ttlMs: 1000 }),
   addWatch: (zk, path) => zk.addWatch(path, () => {}).then(() => zk.removeWatches(path)),
+  removeWatches: (zk, path) => zk.exists(path, () => {}).then(() => zk.removeWatches(path)),
+  checkWatches: (zk, path) =>
+    zk
+      .exists(path, () => {})
+      .then(() => sendRequest(zk, { type: OpCode.checkWatches, path, kind: WatcherType.any })),
+  multiRead: (zk, path) => zk.multiRead([{ type: "getData", path }]),
+  getEphemerals: (zk, path) => zk.getEphemerals(path),
+  getAllChildrenNumber: (zk, path) => zk.getAllChildrenNumber(path),
+  whoAmI: (zk) => zk.whoAmI(),
 } satisfies Record<string, (zk: ZooKeeper, path: string) => Promise<unknown>>;
 export type OptionalRequest = keyof typeof OPTIONAL;
 

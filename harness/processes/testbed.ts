@@ -205,6 +205,13 @@ export interface Testbed {
   /** The role as last observed. */
   role(server: Machine): Role;
 
+  /**
+   * Calls the listener soon after each step in which a server's peer chart changes its state, such
+   * as to "following.synchronization.…". Returns a function that ends this. Only if servers write
+   * traces.
+   */
+  watchStates?(listener: (server: Machine, state: string) => void): () => void;
+
   /** Waits for a leader; rejects if none appears. */
   leader(timeoutMs?: number): Promise<Machine>;
 

@@ -1,7 +1,7 @@
 /**
  * Computes what a write must do: its txn, its answer, and the tree after it. The simulator's oracle
- * compares each proposed txn with this, and the generator of requests predicts the tree with it. The
- * source is the reference tree (spec/models), a simple model of the znodes.
+ * compares each proposed txn with this, and the generator of requests predicts the tree with it.
+ * The source is the reference tree (spec/models), a simple model of the znodes.
  */
 
 import { type KeeperChange as ModelChange, writesFor } from "../../spec/models/keeper.ts";

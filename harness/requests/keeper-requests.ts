@@ -1,7 +1,7 @@
 /**
  * Generates the requests that ClickHouse Keeper adds to the protocol, for runs with
- * `zoetrope.keeperExtensions`. They use the paths of the run's other requests (request-source.ts), so
- * that both kinds meet.
+ * `zoetrope.keeperExtensions`. They use the paths of the run's other requests (request-source.ts),
+ * so that both kinds meet.
  */
 
 import type { ZnodeTree } from "../../spec/models/znode-tree.ts";

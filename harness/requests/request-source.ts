@@ -256,6 +256,8 @@ export class RequestSource {
   #lastPath: string;
   #lastWatched: string;
 
+  readonly #isAboutQuotas: boolean;
+
   /** Whether clients set quotas as soon as they connect, so that even a short run has some. */
   readonly #beginsWithQuotas: boolean;
 
@@ -281,7 +283,8 @@ export class RequestSource {
     this.#lastPath = root;
     this.#lastWatched = root;
     this.#mix = mix;
-    this.#beginsWithQuotas = topicName === "quotas";
+    this.#isAboutQuotas = topicName === "quotas";
+    this.#beginsWithQuotas = this.#isAboutQuotas && !without.includes("quota");
 
     this.#weights =
       mix === "simple"
@@ -578,7 +581,7 @@ export class RequestSource {
 
   /** Returns the operation. Later requests are drawn as if it had been executed. */
   assume<T extends Op>(op: T): T {
-    const caller = this.#beginsWithQuotas ? WITHIN_QUOTAS : undefined;
+    const caller = this.#isAboutQuotas ? WITHIN_QUOTAS : undefined;
     this.#tree = expectedWrite(this.#tree, op as Request, { ...ANYBODY, caller }).tree;
     return op;
   }
@@ -615,8 +618,8 @@ export class RequestSource {
   }
 
   /**
-   * For a create or a delete, which would change the root's parent. With a slash behind it, the root
-   * is an invalid path, unless a sequence number follows.
+   * For a create or a delete, which would change the root's parent. With a slash behind it, the
+   * root is an invalid path, unless a sequence number follows.
    */
   #withinRoot(path: string): string {
     return this.isRoot(path) ? `${this.#prefix}/` : path;

@@ -97,9 +97,7 @@ export const command = commandLine(
   )
   .optionsGroup("One run instead of a tier:")
   .option("--workload <a,b>", "what the clients do; --list shows the names", namesOf(WORKLOADS), [
-    "register",
-    "pipeline",
-    "watch",
+    "generated",
   ])
   .option(
     "--nemesis <a,b>",
@@ -121,7 +119,8 @@ export const command = commandLine(
       "--run <command>",
       `runs this shell command with a connect string in $${CONNECT_VARIABLE}, and records what ` +
         "it sends and gets. The run ends with the program, or stops it after --seconds. " +
-        "The default faults then also lose its answers, and cut off its sessions",
+        "The default faults then also lose its requests and answers, cut off its sessions, " +
+        "pause its processes, and make its reads stale",
     ).conflicts(NOT_WITH_PROGRAMS),
   )
   .addOption(

@@ -197,6 +197,7 @@ export class ProgramLoad implements Workload, Disposable {
       reject: false,
     });
     this.#pid = child.pid;
+    this.faults.processGroup = child.pid;
 
     const log = createWriteStream(join(directory, OUTPUT_FILE));
     child.all.pipe(log, { end: false });

@@ -7,7 +7,8 @@ import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster, type ClusterOptions } from "../../harness/processes/cluster.ts";
 import { processesLack } from "../../harness/processes/disk/process-disks.ts";
-import { type OptionalRequest, requestsMissingAt } from "../../harness/processes/survey.ts";
+import { HOST } from "../../harness/processes/ports.ts";
+import { requestsMissingAt } from "../../harness/processes/survey.ts";
 import { REAL_TIME, type Testbed } from "../../harness/processes/testbed.ts";
 import { type Settings, TICK_MS } from "../../harness/processes/zoo-cfg.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
@@ -27,14 +28,20 @@ import { recordLeftFiles } from "../history/run-folder.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { type Injector, injectInParallel, tryToInject } from "../nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../nemeses/nemesis.ts";
-import { isForProgram, loseAnswers, PROGRAM_NEMESES, PROGRAM_REST_MS } from "../nemeses/program.ts";
+import {
+  isForProgram,
+  loseAnswers,
+  PROGRAM_NEMESES,
+  PROGRAM_REST_MS,
+  pauseProgram,
+} from "../nemeses/program.ts";
 import { Recorder } from "../recording/recorder.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { ProgramLoad, settingsFor } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { faultsIn, floorsOnBusyMachine, quietMsOf, type RunPlan } from "./tiers.ts";
+import { floorsOnBusyMachine, mostFaultsIn, quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -46,6 +53,10 @@ const MIN_PER_SECOND = 420;
 const SESSION_MS = 3000;
 
 const FLUSH_MS = 100;
+
+/** The next fault comes when this share of the throughput is back; a little more than its floor. */
+const RECOVERED_SHARE = 0.82;
+const REST_STEP_MS = 250;
 
 export interface RunOptions {
   readonly plan: RunPlan;
@@ -170,14 +181,14 @@ export async function run(options: RunOptions): Promise<RunResult> {
 
     const missingRequests =
       system.kind === "zoetrope" || program
-        ? new Set<OptionalRequest>()
+        ? undefined
         : await requestsMissingAt(cluster.addresses);
-    if (missingRequests.size > 0) {
+    if (missingRequests?.size) {
       say(`the servers do not support these requests: ${[...missingRequests].join(", ")}`);
     }
 
     const workloads = asked.filter(({ name, uses }) =>
-      isPossible(name, uses && missingRequests.has(uses) ? `it needs ${uses}` : null),
+      isPossible(name, uses && missingRequests?.has(uses) ? `it needs ${uses}` : null),
     );
     if (workloads.length === 0 && !program) {
       throw new UsageError("None of these workloads can run on these servers.");
@@ -353,18 +364,23 @@ async function injectFaults(
       restMs: restMs / 3,
     });
   } else {
-    await injectInTurns(nemeses, injector, plan, untilMs);
+    // A program's throughput says nothing about the servers.
+    const hasRecovered = () => !program && recorder.tally.hasRecovered(RECOVERED_SHARE);
+    await injectInTurns(nemeses, injector, plan, { untilMs, hasRecovered });
   }
 
   await injector.rest(Math.max(0, untilMs - performance.now()));
 }
 
-/** Injects one fault after the other, until the next one would last beyond `untilMs`. */
+/**
+ * Injects one fault after the other, until the next one would last beyond `untilMs`. The pause
+ * after a fault ends early when the throughput has recovered.
+ */
 async function injectInTurns(
   nemeses: readonly Nemesis[],
   injector: Injector,
   plan: RunPlan,
-  untilMs: number,
+  { untilMs, hasRecovered }: { untilMs: number; hasRecovered: () => boolean },
 ): Promise<void> {
   const { holdMs, restMs } = plan;
 
@@ -376,7 +392,7 @@ async function injectInTurns(
   if (forProgram.length > 0) turns.unshift(forProgram);
 
   // A slow machine must not cost a nemesis its only fault. The run takes longer instead.
-  const minTurns = Math.min(turns.length, faultsIn(plan));
+  const minTurns = Math.min(turns.length, mostFaultsIn(plan));
   let last: Nemesis = loseAnswers;
   for (let turn = 0; turns.length > 0; turn++) {
     if (turn >= minTurns && performance.now() + holdMs + restMs > untilMs) break;
@@ -384,8 +400,13 @@ async function injectInTurns(
     for (const nemesis of turns[turn % turns.length]!) {
       if (injector.over) return;
       await tryToInject(injector, nemesis, holdMs);
-      await injector.rest(forProgram.includes(nemesis) ? PROGRAM_REST_MS : restMs);
       last = nemesis;
+
+      const restUntilMs =
+        performance.now() + (isForProgram(nemesis.name) ? PROGRAM_REST_MS : restMs);
+      do {
+        await injector.rest(REST_STEP_MS);
+      } while (!injector.over && performance.now() < restUntilMs && !hasRecovered());
     }
   }
 
@@ -406,7 +427,10 @@ function nemesisLacks(
   { name, needs, lacks, settings }: Nemesis,
   { system, servers, program }: RunPlan,
 ): string | null {
-  if (isForProgram(name)) return null;
+  if (name === pauseProgram.name && program?.command === null) {
+    return "it needs a program that the run starts, with --run";
+  }
+  if (isForProgram(name)) return lacks?.({ kind: system.kind, servers }) ?? null;
   if (program && settings?.["reconfigEnabled"] === "true") {
     return "it tells clients the servers' own addresses, so the program could bypass the proxies";
   }
@@ -459,11 +483,13 @@ function manifest(
     ...(given && { localSessions: true, tickTimeMs: 2000 }),
     ...(given && !plan.program && { root: given.sandbox.root }),
     ...(plan.program && { hasProgram: true }),
+    ...(workloads.some(({ isContended }) => isContended) && { isContended: true }),
     ...(juteMaxBuffer === undefined ? {} : { juteMaxBuffer: Number(juteMaxBuffer) }),
     ...(system.kind === "zoetrope" && {
       access: {
         skipAcl: settings["skipACL"] === "yes",
         enforceQuota: settings["enforceQuota"] === "true",
+        clientAddress: HOST,
       },
     }),
     floors: plan.floors,

@@ -29,7 +29,7 @@ export interface RunPlan {
   /** Duration of the load phase. */
   readonly seconds: number;
 
-  /** Duration of a fault and of the pause after it. */
+  /** Duration of a fault, and the longest pause after it. */
   readonly holdMs: number;
   readonly restMs: number;
 
@@ -49,8 +49,7 @@ export type Tier = "smoke" | "standard" | "nightly";
 export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   smoke: {
     about:
-      "one run of 100 seconds: 3 servers; registers, pipelines, watches, short sessions; " +
-      "kill, pause, partition, SNAP",
+      "one run of 100 seconds: 3 servers; generated requests of every kind; ten kinds of faults",
   },
   standard: {
     about:
@@ -69,10 +68,10 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
  * enough for the search.
  */
 const GROUPS: readonly (readonly string[])[] = [
-  ["register", "set", "queue", "handover"],
+  ["register", "queue", "handover"],
   ["lock", "election", "bank"],
-  ["watch", "pipeline", "sessions"],
-  ["register", "containers", "permissions", "read-only"],
+  ["generated"],
+  ["generated", "read-only"],
   ["register", "limits", "keeper"],
 ];
 
@@ -80,10 +79,27 @@ const GROUPS: readonly (readonly string[])[] = [
  * Without the last group, whose low jute.maxbuffer would prevent some nemeses from writing what
  * they need. Besides, the checker copies the tree for each of Keeper's writes, so it must be small.
  */
-const ALL = GROUPS.slice(0, -1).flat();
+const ALL = [...new Set(GROUPS.slice(0, -1).flat())];
 
-const SMOKE_WORKLOADS = ["register", "pipeline", "watch", "sessions"];
-const SMOKE_NEMESES = ["kill-leader", "pause-leader", "partition-leader", "pause-one", "snapshots"];
+/** The README's run. Each of its faults is just long enough for a silent leader to be replaced. */
+const SMOKE = {
+  servers: 3,
+  seconds: 80,
+  faultSeconds: 4,
+  workloads: ["generated"],
+  nemeses: [
+    "kill-leader",
+    "pause-leader",
+    "partition-leader",
+    "deposed-idle-leader",
+    "silent-followers",
+    "late-requests",
+    "snapshots",
+    "kill-all",
+    "rolling-restart",
+    "in-synchronization",
+  ],
+};
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
 /** What a tier does not determine. */
@@ -110,8 +126,15 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
   ) => planRun({ ...subject, seed: subject.seed + index, servers, seconds, workloads, nemeses });
 
   switch (tier) {
-    case "smoke":
-      return [plan(0, 3, 80, SMOKE_WORKLOADS, SMOKE_NEMESES)];
+    case "smoke": {
+      const lacks = (name: string) =>
+        NEMESES.find((nemesis) => nemesis.name === name)?.lacks?.({
+          servers: SMOKE.servers,
+          kind: subject.system.kind,
+        });
+      const nemeses = SMOKE.nemeses.filter((name) => !lacks(name));
+      return [planRun({ ...subject, ...SMOKE, nemeses })];
+    }
 
     case "standard":
       return GROUPS.flatMap((group, groupIndex) =>
@@ -139,8 +162,11 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
 export const FAULT_SECONDS = 6.5;
 const holdMsOf = ({ faultSeconds = FAULT_SECONDS }: Asked): number => faultSeconds * 1000;
 
-/** The pause after each fault, and the time without faults at the end. */
+/** The longest pause after a fault, and the time that it takes to see a recovery. */
 const REST_MS = 7500;
+const MIN_REST_MS = 3000;
+
+/** The time without faults at the end. */
 const HEAL_MS = 8000;
 
 /** A program gets longer after its last lost answers, so that its watchdog can notice the harm. */
@@ -190,10 +216,18 @@ export function faultsIn(asked: Asked): number {
 }
 
 /**
+ * The same if the throughput recovers at once after each fault. That of a program is not watched.
+ */
+export function mostFaultsIn(asked: Asked): number {
+  if (asked.program !== undefined) return faultsIn(asked);
+  return Math.floor((asked.seconds * 1000 - quietMsOf(asked)) / (holdMsOf(asked) + MIN_REST_MS));
+}
+
+/**
  * Workloads with many unknown results, because they break connections themselves or lose many
  * requests with each broken connection.
  */
-const UNCERTAIN = ["sessions", "pipeline", "limits"];
+const UNCERTAIN = ["generated", "keeper", "limits"];
 
 function floorsOf(asked: Asked): Floors {
   // A program decides by itself how much it does, and for how long. Its report says what it has
@@ -221,7 +255,9 @@ function floorsOf(asked: Asked): Floors {
   }
 
   // Clients wait for each answer, so they send no requests while a fault stops the service.
-  const calmShare = everything ? 0.4 : 1 - (faultsIn(asked) * holdMsOf(asked)) / (seconds * 1000);
+  const calmShare = everything
+    ? 0.4
+    : 1 - (mostFaultsIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {
     completed: Math.floor(100 * seconds * load),
     offeredPerSecond: Math.floor(300 * load * calmShare),

@@ -2,6 +2,7 @@
  * The list of all nemeses, the kinds of faults that `npm run faults` and the simulator can inject.
  * nemesis.ts defines what a nemesis is.
  */
+import { inChartState } from "./chart-states.ts";
 import { CLIENT_NEMESES } from "./clients.ts";
 import { DAMAGE_NEMESES } from "./damage.ts";
 import { DISK_NEMESES } from "./disks.ts";
@@ -10,11 +11,12 @@ import { LINK_NEMESES } from "./links.ts";
 import { MEMBERSHIP_NEMESES } from "./membership.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { OPERATOR_NEMESES } from "./operator.ts";
-import { PARTITION_NEMESES } from "./partitions.ts";
+import { deposedIdleLeader, PARTITION_NEMESES, silentFollowers } from "./partitions.ts";
 import { POWER_NEMESES } from "./power.ts";
 import { PROCESS_NEMESES } from "./processes.ts";
 
-export const NEMESES: readonly Nemesis[] = [
+/** The nemeses that also work in the simulator. */
+export const SIMULATED_NEMESES: readonly Nemesis[] = [
   ...PROCESS_NEMESES,
   ...PARTITION_NEMESES,
   ...LINK_NEMESES,
@@ -25,6 +27,14 @@ export const NEMESES: readonly Nemesis[] = [
   ...CLIENT_NEMESES,
   ...MEMBERSHIP_NEMESES,
   ...OPERATOR_NEMESES,
+];
+
+/** The simulator reaches the moments of the last three by itself, with its own timing of faults. */
+export const NEMESES: readonly Nemesis[] = [
+  ...SIMULATED_NEMESES,
+  inChartState,
+  silentFollowers,
+  deposedIdleLeader,
 ];
 
 /** In place of a name on the command line: all nemeses that fit together, at the same time. */

@@ -222,6 +222,47 @@ const deposedLeader: Nemesis = {
   },
 };
 
+/** By then, the sessions of the clients that have vanished have expired. */
+const SETTLE_MS = 3200;
+
+/** By then, the leader is cut off. */
+const CUT_OFF_MS = 100;
+
+/**
+ * A leader with a write under way holds back every later sync and lease until that write is
+ * committed. So only a leader without one shows whether it still asks a quorum.
+ */
+export const deposedIdleLeader: Nemesis = {
+  ...deposedLeader,
+  name: "deposed-idle-leader",
+  about:
+    "like deposed-leader, but the old leader has no write under way, and its clients only read",
+  injectFault: async (context, holdMs) => {
+    const { cluster, workloadContext } = context;
+    const addresses = workloadContext.serverAddresses;
+
+    try {
+      await context.fault([], "all clients stop writing", {
+        inject: () => {
+          workloadContext.quietServers = addresses;
+        },
+        during: () => context.hold(SETTLE_MS),
+        heal: () => {},
+      });
+
+      const leader = await context.leader();
+      const resumeElsewhere = async (): Promise<void> => {
+        await context.hold(CUT_OFF_MS);
+        if (workloadContext.quietServers === null) return;
+        workloadContext.quietServers = [addresses[cluster.ids.indexOf(leader.id)]!];
+      };
+      await Promise.all([deposedLeader.injectFault(context, holdMs), resumeElsewhere()]);
+    } finally {
+      workloadContext.quietServers = null;
+    }
+  },
+};
+
 const isolatedOne: Nemesis = {
   name: "partition-one",
   about: "a follower and the other servers cannot reach each other; clients still reach it",
@@ -237,6 +278,56 @@ const isolatedOne: Nemesis = {
     );
   },
 };
+
+/** Less than the 2.5 s after which the servers give up a silent connection. */
+const SURVIVABLE_MS = 1800;
+
+/** Long enough for a client to send several more requests. */
+const LAG_MS = 150;
+
+/**
+ * The first silence is short, so what the follower has forwarded reaches the leader late, when its
+ * clients may have moved or expired. In the second one, a follower loses its leader while it has
+ * requests under way.
+ */
+export const silentFollowers: Nemesis = {
+  name: "silent-followers",
+  about: "a follower is silently cut off but keeps its leader, one lags, and one loses its leader",
+  kind: "network",
+  injectFault: async (context, holdMs) => {
+    for (const forMs of [Math.min(SURVIVABLE_MS, holdMs), holdMs]) {
+      const server = await context.follower();
+      const broken = bothWays([server], without(context, [server]));
+      const detail = `server ${server.id} isolated`;
+
+      await partition(context, { targets: [server], detail, broken, style: "silent" }, forMs);
+      if (forMs < holdMs) await letFollowerLag(context, holdMs / 2);
+    }
+  },
+};
+
+/**
+ * Delays the packets between a follower and its leader. Many requests are then under way, and a
+ * client moves to another server faster than its last write reaches the leader.
+ */
+async function letFollowerLag(context: NemesisContext, forMs: number): Promise<void> {
+  const { id } = await context.follower();
+  const links = context.cluster.network.peerLinks.filter(
+    ({ from, kind }) => from === id && kind === "quorum",
+  );
+  let heals: Heal[] = [];
+
+  await context.fault([id], `server ${id} is ${LAG_MS} ms away from its leader`, {
+    inject: () => {
+      const wires = links.flatMap(({ forth, back }) => [forth, back]);
+      heals = wires.map((wire) => wire.disturb({ delayMs: LAG_MS }));
+    },
+    during: () => context.hold(forMs),
+    heal: () => {
+      for (const heal of heals) heal();
+    },
+  });
+}
 
 const random: Nemesis = {
   name: "partition-random",

@@ -1,5 +1,9 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { ProgramFaults } from "./program-faults.ts";
+
+function connectionOf(session: string, timeoutMs: number) {
+  return { session, timeoutMs, server: 1, clientPort: 50_000, reset: vi.fn(), silence: vi.fn() };
+}
 
 function creating(faults: ProgramFaults, mode: "ephemeral" | "persistent") {
   return (path: string) => faults.losesAnswerTo({ op: "create", args: { path, data: null, mode } });
@@ -43,7 +47,7 @@ test("a create with its missing parents loses one answer, that of the node itsel
 
 test("a session counts while it reconnects, but not after its close", () => {
   const faults = new ProgramFaults();
-  const connection = { session: "0x1", timeoutMs: 3_600_000, reset: () => {} };
+  const connection = connectionOf("0x1", 3_600_000);
 
   faults.connected(connection);
   faults.disconnected(connection);
@@ -67,7 +71,7 @@ test("a frequent write does not use up the lost answer of a rare one", () => {
 
 test("the owner of a contended node is cut off before an older member of a group", () => {
   const faults = new ProgramFaults();
-  for (const session of ["0x1", "0x2"]) faults.connected({ session, timeoutMs: 1, reset() {} });
+  for (const session of ["0x1", "0x2"]) faults.connected(connectionOf(session, 1));
   const create = (path: string, mode: "ephemeral" | "ephemeralSequential") =>
     ({ op: "create", args: { path, data: null, mode } }) as const;
 
@@ -75,4 +79,27 @@ test("the owner of a contended node is cut off before an older member of a group
   faults.answered("0x2", create("/leader", "ephemeral"), {});
   faults.answered("0x1", create("/leader", "ephemeral"), null);
   expect(faults.victim()).toMatchObject({ session: "0x2", owns: "/leader" });
+});
+
+test("each kind of write loses one request, and its retry gets through", () => {
+  const faults = new ProgramFaults();
+  const create = { op: "create", args: { path: "/job", data: null, mode: "persistent" } } as const;
+  faults.losesAnswerTo(create);
+  expect(faults.losesRequest(create)).toBe(false);
+
+  faults.loseRequests();
+  expect([create, create].map((it) => faults.losesRequest(it))).toEqual([true, false]);
+});
+
+test("a confined session loses its connection to another server, and others keep theirs", () => {
+  const faults = new ProgramFaults();
+  const [confined, other] = [connectionOf("0x1", 1), connectionOf("0x2", 1)];
+  faults.connected(confined);
+  faults.connected(other);
+
+  faults.confine([["0x1", [2]]]);
+
+  expect(confined.reset).toHaveBeenCalled();
+  expect(other.reset).not.toHaveBeenCalled();
+  expect([1, 2].map((server) => faults.admits("0x1", server))).toEqual([false, true]);
 });

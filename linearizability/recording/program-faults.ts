@@ -3,6 +3,7 @@
  * They need to understand the traffic: which answer belongs to a write, and who holds a lock.
  * nemeses/program.ts decides when they happen.
  */
+import type { TappedConnection } from "../../harness/processes/network/link.ts";
 import type { KeeperOperation, Operation, SubResult } from "../history/format.ts";
 import { isWrite, Op } from "../history/operations.ts";
 
@@ -12,12 +13,12 @@ export interface ProgramSession {
 }
 
 /** An open connection of the program that has a session. */
-export interface LiveConnection extends ProgramSession {
-  reset(): void;
+export interface LiveConnection extends ProgramSession, TappedConnection {
+  readonly server: number;
 }
 
 /** A session to cut off. */
-interface Victim extends ProgramSession {
+export interface Victim extends ProgramSession {
   /** The ephemeral node for which it was chosen; null if no session has one. */
   readonly owns: string | null;
 }
@@ -37,6 +38,9 @@ export class ProgramFaults {
   /** Whether the program has opened a session yet. */
   hasBegun = false;
 
+  /** The id of the program's group of processes; undefined if it was started elsewhere. */
+  processGroup: number | undefined;
+
   /** Set by the nemesis expire-session, when it is through all sessions. */
   hasExpiredAll = false;
 
@@ -50,8 +54,8 @@ export class ProgramFaults {
   /** By id: the sessions that were not closed, and until when each can outlast its connection. */
   readonly #sessions = new Map<string, ProgramSession & { untilMs: number }>();
 
-  /** The sessions whose handshakes the proxies refuse. */
-  #cutOff = new Set<string>();
+  /** By session: the only servers that it can reach. The proxies refuse its other handshakes. */
+  #reachable: ReadonlyMap<string, readonly number[]> = new Map();
 
   /** By path, oldest first. */
   readonly #ephemerals = new Map<string, Ephemeral>();
@@ -59,7 +63,10 @@ export class ProgramFaults {
   /** The kinds of requests that the program has made, and whether the next one loses its answer. */
   readonly #losesNext = new Map<string, boolean>();
   #losesNewKinds = false;
-  #lostAnswerAtMs = Number.NEGATIVE_INFINITY;
+  #lastLossMs = Number.NEGATIVE_INFINITY;
+
+  /** The kinds of writes whose next request is lost. */
+  readonly #losesNextRequest = new Set<string>();
 
   /** The paths of creates that have found no parent, and have not been sent again yet. */
   readonly #awaitingParents = new Set<string>();
@@ -91,22 +98,22 @@ export class ProgramFaults {
   spareAnswers(): void {
     this.#losesNewKinds = false;
     this.#losesNext.clear();
+    this.#losesNextRequest.clear();
   }
 
-  get msSinceLostAnswer(): number {
-    return performance.now() - this.#lostAnswerAtMs;
+  get msSinceLoss(): number {
+    return performance.now() - this.#lastLossMs;
   }
 
   /** Whether the answer to this operation, which has succeeded, must not reach the program. */
   losesAnswerTo(operation: Operation): boolean {
-    const changesTree = isWrite(Op[operation.op]) && operation.op !== "closeSession";
-    if (!changesTree && !setsWatch(operation)) return false;
+    if (!changesTree(operation) && !setsWatch(operation)) return false;
     if (this.sparesParents && this.#createsMissingParent(operation)) return false;
 
     const kind = kindOf(operation);
     const loses = this.#losesNext.get(kind) ?? this.#losesNewKinds;
     this.#losesNext.set(kind, false);
-    if (loses) this.#lostAnswerAtMs = performance.now();
+    if (loses) this.#lastLossMs = performance.now();
     return loses;
   }
 
@@ -119,6 +126,22 @@ export class ProgramFaults {
     if (op === "create" && err === "NONODE") this.#awaitingParents.add(args.path);
   }
 
+  // ---- lost requests
+
+  /** Of each kind of write that the program has made, the next request reaches no server. */
+  loseRequests(): void {
+    for (const kind of this.#losesNext.keys()) this.#losesNextRequest.add(kind);
+  }
+
+  /** Whether this request must not reach its server. */
+  losesRequest(operation: Operation): boolean {
+    if (!changesTree(operation) || this.#createsMissingParent(operation)) return false;
+
+    const loses = this.#losesNextRequest.delete(kindOf(operation));
+    if (loses) this.#lastLossMs = performance.now();
+    return loses;
+  }
+
   // ---- sessions
 
   connected(connection: LiveConnection): void {
@@ -128,7 +151,7 @@ export class ProgramFaults {
     this.#sessions.set(session, { session, timeoutMs, untilMs: 0 });
 
     // Its handshake was on the way when the session was cut off.
-    if (this.isCutOff(session)) queueMicrotask(() => connection.reset());
+    if (!this.admits(session, connection.server)) queueMicrotask(() => connection.reset());
   }
 
   disconnected(connection: LiveConnection): void {
@@ -146,16 +169,19 @@ export class ProgramFaults {
     );
   }
 
-  /** Ends the connections of these sessions, and refuses their new ones until the next call. */
-  cutOff(sessions: readonly ProgramSession[]): void {
-    this.#cutOff = new Set(sessions.map(({ session }) => session));
+  /**
+   * Until the next call, each of these sessions can reach only the given servers. Its connections
+   * to the others are ended, and new ones are refused.
+   */
+  confine(reachable: Iterable<readonly [session: string, servers: readonly number[]]>): void {
+    this.#reachable = new Map(reachable);
     for (const connection of this.connections) {
-      if (this.isCutOff(connection.session)) connection.reset();
+      if (!this.admits(connection.session, connection.server)) connection.reset();
     }
   }
 
-  isCutOff(session: string): boolean {
-    return this.#cutOff.has(session);
+  admits(session: string, server: number): boolean {
+    return this.#reachable.get(session)?.includes(server) ?? true;
   }
 
   /**
@@ -225,6 +251,10 @@ function kindOf(operation: Operation): string {
     return `${op} ${"mode" in args ? args.mode : ""} ${pattern} ${isConditional}`;
   });
   return kinds.join();
+}
+
+function changesTree({ op }: Operation): boolean {
+  return isWrite(Op[op]) && op !== "closeSession";
 }
 
 function setsWatch({ args }: Operation): boolean {

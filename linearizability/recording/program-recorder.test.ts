@@ -29,6 +29,10 @@ function frame(...parts: Buffer[]): Buffer {
   return Buffer.concat([length, body]);
 }
 
+function connection(reset = () => {}) {
+  return { clientPort: 50_000, reset, silence: () => {} };
+}
+
 /** Plays both a program and its servers. */
 class Wire {
   readonly #recorder = new Recorder(REAL_TIME);
@@ -37,7 +41,7 @@ class Wire {
 
   /** Opens a connection, by default with a new session. All bytes arrive one by one. */
   connect({ sessionId = 0n as SessionId, lastZxidSeen = 0, granted = SESSION } = {}) {
-    const tap = this.program.tap(1, () => {});
+    const tap = this.program.tap(1, connection());
     const send = (bytes: Buffer) => bytes.forEach((byte) => void tap.sent(Buffer.of(byte)));
     const receive = (bytes: Buffer) => bytes.forEach((byte) => void tap.received(Buffer.of(byte)));
 
@@ -115,7 +119,8 @@ test("large and binary values are kept as hashes with their lengths", () => {
 test("a connection that begins with TLS is refused, and that is said once", () => {
   const { program, said } = new Wire();
   const refuse = vi.fn();
-  for (const server of [1, 2]) program.tap(server, refuse).sent(Buffer.of(0x16, 3, 1, 2, 0));
+  for (const server of [1, 2])
+    program.tap(server, connection(refuse)).sent(Buffer.of(0x16, 3, 1, 2, 0));
 
   expect(refuse).toHaveBeenCalledTimes(2);
   expect(said).toEqual([expect.stringContaining("Switch TLS off")]);
@@ -123,7 +128,7 @@ test("a connection that begins with TLS is refused, and that is said once", () =
 
 test("a four-letter word leaves no trace", () => {
   const wire = new Wire();
-  wire.program.tap(1, () => {}).sent(Buffer.from("ruok"));
+  wire.program.tap(1, connection()).sent(Buffer.from("ruok"));
   wire.connect().create("/a", 1);
 
   expect(wire.finish().verdict).toBe("valid");

@@ -2,7 +2,7 @@
  * Records the connections of a program that talks to the servers through proxies. It finds out
  * which connections belong to one client, which a proxy can tell only from their sessions.
  */
-import type { Tap } from "../../harness/processes/network/link.ts";
+import type { Tap, TappedConnection } from "../../harness/processes/network/link.ts";
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import { ConnectionTap, type Handshake, TappedClient } from "./connection-tap.ts";
 import { type LiveConnection, ProgramFaults } from "./program-faults.ts";
@@ -36,9 +36,10 @@ export class ProgramRecorder {
     return this.#clients.size;
   }
 
-  /** The tap for a new connection to this server. `refuse` ends that connection. */
-  tap(server: number, refuse: () => void): Tap {
+  /** The tap for a new connection to this server. */
+  tap(server: number, connection: TappedConnection): Tap {
     const { faults } = this;
+    const refuse = connection.reset;
     let live: LiveConnection | undefined;
 
     const tap = new ConnectionTap({
@@ -49,16 +50,19 @@ export class ProgramRecorder {
           ? [this.#newClient(), null]
           : [this.#resumingClient(handshake), "resuming"],
       admits: ({ sessionId }) => {
-        const isCutOff = faults.isCutOff(formatSessionId(sessionId));
-        if (isCutOff) refuse();
-        return !isCutOff;
+        const isAdmitted = faults.admits(formatSessionId(sessionId), server);
+        if (!isAdmitted) refuse();
+        return isAdmitted;
       },
       granted: (client, timeoutMs) => {
         this.#clients.set(client.session, client);
-        live = { session: client.session, timeoutMs, reset: refuse };
+        live = { ...connection, session: client.session, timeoutMs, server };
         faults.connected(live);
       },
-      requested: (operation) => faults.requested(operation),
+      requested: (operation) => {
+        faults.requested(operation);
+        if (faults.losesRequest(operation)) refuse();
+      },
       refused: (operation, err) => faults.refused(operation, err),
       answering: (operation, result) => {
         faults.answered(live!.session, operation, result);

@@ -16,7 +16,6 @@ import {
 import type { Logger } from "../../src/common/io/environment.ts";
 import type { Random } from "../../src/testing/random.ts";
 import { ConnectionTap, TappedClient } from "./connection-tap.ts";
-import { KeeperRequestSender } from "./keeper-request-sender.ts";
 import type { Recorder } from "./recorder.ts";
 
 export interface RecordedClientOptions {
@@ -45,9 +44,6 @@ const BACKOFF = { firstMs: 20, maxMs: 2000 };
 export class RecordedClient {
   readonly zk: ZooKeeper;
 
-  /** Sends the requests of ClickHouse Keeper, which `zk` does not offer. */
-  readonly keeper: KeeperRequestSender;
-
   /** The client's number in the history. */
   readonly proc: number;
 
@@ -60,6 +56,9 @@ export class RecordedClient {
   /** The tap of the current or last socket. */
   #lastTap: ConnectionTap | null = null;
   #hasVanished = false;
+
+  /** Performs an effect of the library, without a tap. */
+  #perform: (effect: ClientIoEffect) => void = () => {};
 
   constructor(options: RecordedClientOptions) {
     const { recorder, addresses, timeoutMs, random, readOnly, cluster, isOutside } = options;
@@ -89,7 +88,6 @@ export class RecordedClient {
       logger,
       backoff: BACKOFF,
     });
-    this.keeper = new KeeperRequestSender(this.zk);
   }
 
   /** Whether the session is neither expired nor closed. */
@@ -105,19 +103,25 @@ export class RecordedClient {
 
   /**
    * Simulates a client whose process or machine is gone: servers receive nothing from it any more,
-   * and nothing is recorded. Call it after its connections were blocked for good, when no operation
-   * is in progress.
+   * and nothing is recorded. Returns a function that closes its sockets, which stay open until
+   * then.
    */
-  vanish(): void {
+  vanish(): () => void {
+    const sockets = [...this.#taps.keys()];
+    for (const socket of sockets) this.#endTap(socket);
+
     const { recorder } = this.#options;
     const { proc, session } = this.#client;
     const where = { proc, session, conn: 0, server: 0 };
     recorder.write({ kind: "conn", t: recorder.now(), ...where, state: "vanished" });
 
     this.#hasVanished = true;
-    this.#taps.clear();
     this.#lastTap = null;
     void this.zk.close();
+
+    return () => {
+      for (const socket of sockets) this.#perform({ type: "socket.destroy", socket });
+    };
   }
 
   /** Shows the taps what the sockets deliver, before the library reacts to it. */
@@ -148,8 +152,12 @@ export class RecordedClient {
   #tapEffects(perform: (effect: ClientIoEffect) => void): (effect: ClientIoEffect) => void {
     const { recorder, cluster } = this.#options;
 
+    this.#perform = perform;
+
     return (effect) => {
-      if (effect.type === "socket.connect" && !this.#hasVanished) {
+      if (this.#hasVanished && effect.type.startsWith("socket.")) return;
+
+      if (effect.type === "socket.connect") {
         const server = cluster.network.serverOf(formatAddress(effect.address));
         const begin = () => [this.#client, "connecting"] as const;
         this.#lastTap = new ConnectionTap({ recorder, server, begin });

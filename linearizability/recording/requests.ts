@@ -9,10 +9,12 @@ import {
   decodeResults,
   type Op,
   type Request,
+  writeRequest,
 } from "../../harness/wire/messages.ts";
 import { formatSessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
-import { JuteError, type JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteError, JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
+import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import {
   type ExpectedStat,
   type KeeperRead,
@@ -81,6 +83,15 @@ export function recordedRequest(type: number, reader: JuteReader): RecordedReque
     const result = resultOf(decodeResponse(request.type, reply));
     return operation.op === "keeperMulti" ? { results: [result as SubResult] } : result;
   });
+}
+
+/** Whether a history can express this request, so that the checker knows what it may change. */
+export function isExpressible(request: Request): boolean {
+  const writer = new JuteWriter(256);
+  writeRequest(writer, request);
+
+  const { operations } = recordedRequest(request.type, new JuteReader(writer.take()));
+  return operations.every(({ args }) => !("name" in args && args.name === INVALID));
 }
 
 function single(operation: Operation, readResult: (reply: JuteReader) => Result): RecordedRequest {

@@ -3,6 +3,7 @@
  * it has been free of faults. They serve the progress line, and decide whether workloads need more
  * clients. The final figures are computed by the checker (../checker/run/figures.ts).
  */
+import { mean } from "d3-array";
 import type { Line } from "../history/format.ts";
 
 /** Answers are counted in buckets of this length. Times in a history are in microseconds. */
@@ -38,6 +39,8 @@ export class Tally {
       case "fault":
         if (line.action === "inject") {
           this.#faults.push({ fault: line.fault, fromUs: line.t, toUs: Number.POSITIVE_INFINITY });
+        } else if (line.action === "point") {
+          this.#faults.push({ fault: line.fault, fromUs: line.t, toUs: line.t });
         } else if (line.action === "heal") {
           for (const period of this.#faults) if (period.fault === line.fault) period.toUs = line.t;
         }
@@ -59,6 +62,22 @@ export class Tally {
     const sinceUs = this.#nowUs - WINDOW * BUCKET_US;
     const hasFullWindow = this.#loadFromUs !== null && this.#loadFromUs < sinceUs;
     return hasFullWindow && this.#faults.every(({ toUs }) => toUs < sinceUs);
+  }
+
+  /**
+   * Whether the throughput since the last fault has reached this share of that before the first
+   * one. The checker measures the same, and finds it true as well.
+   */
+  hasRecovered(share: number): boolean {
+    const [first] = this.#faults;
+    if (first === undefined || this.#loadFromUs === null) return false;
+
+    const windowFromUs = (Math.floor(this.#nowUs / BUCKET_US) - WINDOW) * BUCKET_US;
+    if (this.#faults.some(({ toUs }) => toUs > windowFromUs)) return false;
+
+    const from = Math.ceil(this.#loadFromUs / BUCKET_US) + 1;
+    const before = this.#answers.slice(from, Math.floor(first.fromUs / BUCKET_US));
+    return before.length > 0 && this.throughput >= (share * mean(before)! * 1e6) / BUCKET_US;
   }
 
   /** Answers per second, averaged over the last few buckets. */

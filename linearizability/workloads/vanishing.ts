@@ -1,14 +1,20 @@
 /**
- * The workload "vanishing", which is part of every run: one client after the other creates an
- * ephemeral node and disappears for good, so its session must expire. Half of the clients also lose
- * their connections, like a killed process. The others just fall silent, like a machine without
- * power.
+ * The workload "vanishing", which is part of every run. At each server, one client after the other
+ * connects, creates an ephemeral node and disappears for good, so its session must expire. They
+ * come so often that some connect and die in every phase of every fault.
  */
+import type { Random } from "../../src/testing/random.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
 
 const ROOT = "/vanished";
-const TIMEOUT_MS = 1500;
-const EVERY_MS = 8000;
+
+/** The session timeouts are short, so that an expiry is overdue before the run ends. */
+const TIMEOUTS_MS = [1000, 1500, 2000];
+
+const MAX_LIFE_MS = 1000;
+
+/** The least and the most time between two clients of one server. */
+const INTERVAL_MS = [200, 800] as const;
 
 export const vanishing: Workload = {
   name: "vanishing",
@@ -16,29 +22,43 @@ export const vanishing: Workload = {
   perSecond: 0,
   setUp: (_context, client) => prepare(client, [[ROOT]]),
   async run(context) {
-    for (let count = 0; context.running; count++) {
-      await vanish(context, { silently: count % 2 === 0 });
-      await context.sleep(EVERY_MS);
-    }
+    const atEachServer = context.serverAddresses.map(async (address, index) => {
+      const random = context.random(`vanishing ${index}`);
+      const lives: Promise<void>[] = [];
+
+      // Lives overlap, so that a server that does not answer holds up no later client.
+      while (context.running) {
+        if (context.quietServers === null) lives.push(liveAndVanish(context, random, address));
+        await context.sleep(random.int(...INTERVAL_MS) / context.load);
+      }
+      await Promise.all(lives);
+    });
+    await Promise.all(atEachServer);
   },
 };
 
-async function vanish(
+async function liveAndVanish(
   context: WorkloadContext,
-  { silently }: { silently: boolean },
+  random: Random,
+  addresses: string,
 ): Promise<void> {
-  const links = await context.openLinks();
-  const client = context.open(context.random("vanishing"), {
-    timeoutMs: TIMEOUT_MS,
-    addresses: links.addresses,
+  const timeoutMs = random.pick(TIMEOUTS_MS);
+  const client = context.open(random, { timeoutMs, addresses });
+  const { zk, proc } = client;
+
+  // The client may die at any moment: without a session, or with its create under way.
+  const work = attempt(async () => {
+    await zk.connected();
+    await zk.create(`${ROOT}/c${proc}`, null, { ephemeral: true });
   });
+  await context.sleep(MAX_LIFE_MS * random.next() ** 2);
+  if (!client.alive) return context.close(client);
 
-  await attempt(() => client.zk.connected());
-  await attempt(() => client.zk.create(`${ROOT}/c${client.proc}`, null, { ephemeral: true }));
-  if (!client.alive) return links.close();
-
-  links.cutOff();
-  client.vanish();
+  const closeSockets = client.vanish();
   context.forget(client);
-  if (!silently) await links.close();
+
+  // The sockets of a killed process are closed. Those of a machine without power just fall silent.
+  if (random.chance(0.5)) await context.sleep(2 * timeoutMs);
+  closeSockets();
+  await work;
 }

@@ -25,8 +25,11 @@ export interface WorkloadContextOptions {
   readonly addresses: string;
   readonly cluster: Pick<Testbed, "time" | "network" | "clientRuntime" | "sandbox">;
 
-  /** The optional requests that the servers do not support. */
-  readonly missingRequests?: ReadonlySet<OptionalRequest>;
+  /**
+   * The optional requests that the servers do not support. It is given only if the servers may be
+   * other than Zoetrope's.
+   */
+  readonly missingRequests?: ReadonlySet<string> | undefined;
 
   /** Session timeout of clients that do not choose their own. */
   readonly sessionMs: number;
@@ -70,6 +73,13 @@ export class WorkloadContext {
   readonly load: number;
   readonly sessionMs: number;
   readonly time: Time;
+
+  /**
+   * While a nemesis sets this, the generated load causes no txn through the servers with these
+   * addresses. No session begins or ends then, and those with short timeouts are closed first.
+   */
+  quietServers: readonly string[] | null = null;
+
   readonly #options: WorkloadContextOptions;
   readonly #stop = new AbortController();
   readonly #clients = new Set<RecordedClient>();
@@ -103,9 +113,24 @@ export class WorkloadContext {
     return this.#stop.signal;
   }
 
-  /** Whether the servers support this request. */
-  has(request: OptionalRequest): boolean {
+  /** Whether the servers support the request whose opcode has this name. */
+  has(request: string): boolean {
     return !this.#options.missingRequests?.has(request);
+  }
+
+  /** Whether the servers are known to be Zoetrope's. */
+  get hasZoetrope(): boolean {
+    return this.#options.missingRequests === undefined;
+  }
+
+  /** Whether the ensemble has other users too. */
+  get isShared(): boolean {
+    return this.#options.cluster.sandbox !== undefined;
+  }
+
+  /** For each server, the connect string of a client that uses no other. */
+  get serverAddresses(): string[] {
+    return this.#options.addresses.split(",");
   }
 
   /** The random numbers for the part of the run with this name. */
@@ -325,6 +350,9 @@ export interface Workload {
 
   /** Approximate number of operations per second without delays. */
   readonly perSecond: number;
+
+  /** Whether so many clients compete for its znodes that the checker's search may give up. */
+  readonly isContended?: true;
 
   /** Lines of zoo.cfg that it needs. */
   readonly settings?: Settings;

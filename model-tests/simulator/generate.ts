@@ -14,7 +14,7 @@
 
 import { KEEPER, MIXES, TOPIC_NAMES } from "../../harness/requests/request-source.ts";
 import { BIT_ROT } from "../../linearizability/nemeses/damage.ts";
-import { NEMESES } from "../../linearizability/nemeses/index.ts";
+import { SIMULATED_NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -85,7 +85,7 @@ const ROLE_CHANGES = [
 const BRIEF_FAULTS = ["move between writes", "outage right after a commit"];
 
 const REQUESTS = ["request", "all request", "pipeline"];
-const ANY_NEMESIS = [...AIMABLE, ...NEMESES.map(({ name }) => name)];
+const ANY_NEMESIS = [...AIMABLE, ...SIMULATED_NEMESES.map(({ name }) => name)];
 
 const disruptsEnsemble = (operation: string) =>
   [...CRASHES, ...ROLE_CHANGES, "wrong leader"].includes(operation);
@@ -335,7 +335,7 @@ const NEED_SYNCED_LOG = [
   "outage right after a commit",
   BIT_ROT.name,
   "silent damage",
-  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+  ...SIMULATED_NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
 ];
 
 /** Features without which servers cannot find out that a tree is wrong. */
@@ -353,7 +353,7 @@ const RIVALS = [
   "wrong leader",
   "wrong tree",
   "second ensemble",
-  ...NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
+  ...SIMULATED_NEMESES.filter(({ exclusive }) => exclusive).map(({ name }) => name),
 ];
 
 const VOTER_COUNTS = [1, 2, 3, 4, 5];
@@ -371,6 +371,10 @@ export const INGREDIENTS: readonly string[] = [
   ...tagged("threshold", [...THRESHOLDS.keys()].sort()),
   ...tagged("ending", ENDINGS),
   ...tagged("voters", VOTER_COUNTS),
+  ...tagged(
+    "workload",
+    WORKLOADS.map(({ name }) => name),
+  ),
   ...tagged("with", ["observers", "groups", "workload", "cold start", "lasting fault"]),
 ];
 
@@ -398,6 +402,7 @@ export function ingredientsOf(schedule: Schedule): string[] {
     ...tagged("threshold", schedule.thresholds),
     ...tagged("ending", schedule.endings),
     `voters:${schedule.voters}`,
+    ...tagged("workload", schedule.workloads),
     ...tagged(
       "with",
       Object.entries(extras).flatMap(([name, isThere]) => (isThere ? [name] : [])),
@@ -433,7 +438,8 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const others = [random.pick(Object.keys(ORDINARY_OPERATIONS))];
   if (hasFewFaults && random.chance(0.15)) others.push(random.pick(BRIEF_FAULTS));
   if (!hasFewFaults && random.chance(0.3)) others.push(random.pick(EXACT));
-  if (!hasFewFaults && !wantsFault && random.chance(0.1)) others.push(random.pick(NEMESES).name);
+  if (!hasFewFaults && !wantsFault && random.chance(0.1))
+    others.push(random.pick(SIMULATED_NEMESES).name);
   const drawnOperations = [
     ...wantedOperations,
     ...profile.operations.map((list) => random.pick(list)),
@@ -456,9 +462,12 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
       : undefined;
 
   // What the clients send. Only simple requests leave the node alone that makes a tree wrong.
+  const wantedWorkload = WORKLOADS.find((workload) => wants("workload", workload.name));
   const hasWorkload =
-    wants("with", "workload") || (name === "outages" && wanted.length === 0 && random.chance(0.2));
-  const workloads = hasWorkload ? [random.pick(WORKLOADS).name] : [];
+    wantedWorkload !== undefined ||
+    wants("with", "workload") ||
+    (name === "outages" && wanted.length === 0 && random.chance(0.2));
+  const workloads = hasWorkload ? [(wantedWorkload ?? random.pick(WORKLOADS)).name] : [];
   const hasWrongTree = operations.includes("wrong tree");
   const wantedTopic = TOPIC_NAMES.find((topic) => wants("topic", topic));
   const needsVariety = wantedTopic !== undefined || wants("feature", KEEPER);
@@ -477,7 +486,9 @@ export function scheduleOf(seed: number, { focus = [] }: ScheduleOptions = {}): 
   const hasLargeValues = mix === "large" || hasWorkload || operations.includes("slow-readers");
   const hasProductionClients =
     hasWorkload ||
-    NEMESES.some((nemesis) => nemesis.kind === "clients" && operations.includes(nemesis.name));
+    SIMULATED_NEMESES.some(
+      (nemesis) => nemesis.kind === "clients" && operations.includes(nemesis.name),
+    );
   const clients = drawClients(name, random);
   const fits = (option: string) =>
     !(hasLargeValues && NOT_WITH_LARGE.includes(option)) &&
@@ -714,7 +725,7 @@ function canRun(operation: string, voters: number, observers: number): boolean {
   if (RIVALS.includes(operation) && voters === 1) return false;
   if (["wrong tree", "silent damage"].includes(operation) && voters < 3) return false;
   if (operation === "resize" && observers > 0) return false;
-  return !NEMESES.find(({ name }) => name === operation)?.lacks?.({
+  return !SIMULATED_NEMESES.find(({ name }) => name === operation)?.lacks?.({
     kind: "zoetrope",
     servers: voters,
   });

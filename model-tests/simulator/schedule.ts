@@ -14,7 +14,7 @@ import { STATES } from "./coverage.ts";
 // The server's modules register their thresholds when they are loaded.
 import "../../src/server/server.ts";
 import { KEEPER, MIXES, TOPIC_NAMES } from "../../harness/requests/request-source.ts";
-import { NEMESES } from "../../linearizability/nemeses/index.ts";
+import { SIMULATED_NEMESES } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { Groups, settingsOfGroups } from "./groups.ts";
 import { OPERATIONS } from "./operations.ts";
@@ -102,11 +102,11 @@ export const ENDINGS = ["calm", "files", "clients vanish", "outage", "restore"] 
 /** All that a step can do: the simulator's own operations, and the nemeses. */
 export const OPERATION_NAMES: readonly string[] = [
   ...Object.keys(OPERATIONS),
-  ...NEMESES.map(({ name }) => name),
+  ...SIMULATED_NEMESES.map(({ name }) => name),
 ];
 
 /** The nemeses that can be aimed at the server that a step names. */
-export const AIMABLE: readonly string[] = NEMESES.filter(({ aimable }) => aimable).map(
+export const AIMABLE: readonly string[] = SIMULATED_NEMESES.filter(({ aimable }) => aimable).map(
   ({ name }) => name,
 );
 

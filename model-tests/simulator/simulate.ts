@@ -14,7 +14,7 @@ import { logOf } from "../../linearizability/checker/self-test/txns.ts";
 import { earliestFirst } from "../../linearizability/checker/verdict/order.ts";
 import { runPhases } from "../../linearizability/faults/phases.ts";
 import { historyOf } from "../../linearizability/history/read-history.ts";
-import { NEMESES } from "../../linearizability/nemeses/index.ts";
+import { SIMULATED_NEMESES } from "../../linearizability/nemeses/index.ts";
 import { FaultAdmission } from "../../linearizability/nemeses/injection.ts";
 import { type Nemesis, NemesisContext } from "../../linearizability/nemeses/nemesis.ts";
 import { Recorder } from "../../linearizability/recording/recorder.ts";
@@ -158,7 +158,7 @@ class Simulation {
     const { tickTimeMs, syncLimitTicks, sessionMs, features, operations, seed } = schedule;
     this.#schedule = schedule;
     this.#options = options;
-    this.#nemeses = NEMESES.filter(({ name }) => operations.includes(name));
+    this.#nemeses = SIMULATED_NEMESES.filter(({ name }) => operations.includes(name));
     this.#workloads = WORKLOADS.filter(({ name }) => schedule.workloads.includes(name));
 
     const needed = [...this.#workloads, ...this.#nemeses].flatMap(({ settings = {} }) =>
@@ -377,7 +377,7 @@ class Simulation {
   async #perform(step: Step, workloadContext: WorkloadContext, signal: AbortSignal): Promise<void> {
     const cluster = this.#cluster;
     const { operation, holdMs } = step;
-    const nemesis = NEMESES.find(({ name }) => name === operation);
+    const nemesis = SIMULATED_NEMESES.find(({ name }) => name === operation);
     const random = new Random(step.seed);
     const client = this.#clients[step.client % this.#clients.length];
 
@@ -552,6 +552,7 @@ class Simulation {
       logs,
       localSessions: config.localSessionsEnabled,
       budgets: [SEARCH_BUDGET],
+      isContended: this.#workloads.some(({ isContended }) => isContended),
     };
     const history = historyOf(this.#recorder.take());
     const { violations, doubts, replay } = checkHistory(history, options);

@@ -11,7 +11,7 @@ import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
 /** The options that each job adds to `npm run faults`. */
 const JOBS = {
   smoke: [],
-  "power-loss": ["--nemesis lost-writes", "--workload register,set", "--seconds 80"],
+  "power-loss": ["--nemesis lost-writes", "--workload register,queue", "--seconds 80"],
   standard: ["--tier standard"],
   nightly: ["--tier nightly"],
 };

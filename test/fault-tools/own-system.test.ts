@@ -124,7 +124,7 @@ test.skipIf(referenceClassPath === null)(
       `--command=${command}`,
       "--nemesis=kill-leader",
       "--seconds=20",
-      "--workload=set",
+      "--workload=queue",
       "--out=command",
     );
 

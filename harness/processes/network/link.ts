@@ -23,6 +23,17 @@ export interface Tap {
   ended(): void;
 }
 
+/** What a tap can do with its connection. */
+export interface TappedConnection {
+  /** The port from which the client has connected. */
+  readonly clientPort: number;
+
+  reset(): void;
+
+  /** From now on, the connection carries nothing. Neither side is told. */
+  silence(): void;
+}
+
 export interface LinkOptions {
   /** Id of the connecting server; 0 for clients. */
   readonly from: number;
@@ -39,8 +50,8 @@ export interface LinkOptions {
   /** Changes the first bytes of a connection. */
   readonly rewrite?: ((first: Buffer) => Buffer) | undefined;
 
-  /** Makes the tap for a new connection. With `refuse`, the tap can reset that connection. */
-  readonly tap?: ((refuse: () => void) => Tap) | undefined;
+  /** Makes the tap for a new connection. */
+  readonly tap?: ((connection: TappedConnection) => Tap) | undefined;
 }
 
 const HOST = "127.0.0.1";
@@ -197,7 +208,11 @@ class Relay {
     this.#giveUpAtMs = performance.now() + options.connectWithinMs;
 
     // The tap listens before the pipe does, so it sees each chunk before the server can.
-    const tap = options.tap?.(() => this.reset());
+    const tap = options.tap?.({
+      clientPort: near.remotePort ?? 0,
+      reset: () => this.reset(),
+      silence: () => this.forget(),
+    });
     if (tap !== undefined) {
       near.on("data", (chunk: Buffer) => tap.sent(chunk));
       near.once("end", () => tap.ended()).once("close", () => tap.ended());

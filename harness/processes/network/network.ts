@@ -15,7 +15,7 @@ import {
   type PeerPort,
   type Routes,
 } from "../testbed.ts";
-import { Link, type LinkOptions, type Tap } from "./link.ts";
+import { Link, type LinkOptions, type Tap, type TappedConnection } from "./link.ts";
 
 /** Stands in place of a server id for the start of a link from clients. */
 const CLIENTS = 0;
@@ -25,7 +25,7 @@ interface ClientLinkOptions {
   readonly listen?: ServerAddress | undefined;
 
   /** Makes the tap for a new connection to the server with this id. */
-  readonly tap?: (server: number, refuse: () => void) => Tap;
+  readonly tap?: (server: number, connection: TappedConnection) => Tap;
 }
 
 /** The links of one group of clients. */
@@ -96,7 +96,7 @@ export class Network implements Routes {
     const links = this.servers.map((server, index) =>
       this.#newLink(CLIENTS, server, "client", ports[index]!, {
         listenHost: listen?.host,
-        tap: tap && ((refuse) => tap(server.id, refuse)),
+        tap: tap && ((connection) => tap(server.id, connection)),
       }),
     );
     await Promise.all(links.map((link) => link.listen()));

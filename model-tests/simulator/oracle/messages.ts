@@ -1,5 +1,6 @@
 /** How the simulator's oracle reads, compares and prints requests and answers. */
 import { inspect } from "node:util";
+import type { Answer } from "../../../harness/requests/expected-writes.ts";
 import {
   decodeRequest,
   decodeResponse,
