@@ -238,7 +238,8 @@ describe("without zxids", () => {
   });
 
   test("an unanswered create may have lacked its parent, although a later write took effect", () => {
-    const [first, second] = [create(1, "/none/a", LOST), create(1, "/b", LOST)];
+    const first = create(1, "/none/a", LOST);
+    const second = create(1, "/b", LOST);
     const { verdict } = judge(
       { ...first[0], id: 101 },
       { ...second[0], id: 102 },

@@ -249,7 +249,6 @@ const CreateArgs = S.Struct({
   ttlMs: optional(Count),
   acl: optional(acl),
 });
-export type CreateArgs = typeof CreateArgs.Type;
 const VersionArgs = S.Struct({ path, version });
 const SetDataArgs = S.Struct({ path, data, version });
 

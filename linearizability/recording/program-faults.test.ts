@@ -93,7 +93,8 @@ test("each kind of write loses one request, and its retry gets through", () => {
 
 test("a confined session loses its connection to another server, and others keep theirs", () => {
   const faults = new ProgramFaults();
-  const [confined, other] = [connectionOf("0x1", 1), connectionOf("0x2", 1)];
+  const confined = connectionOf("0x1", 1);
+  const other = connectionOf("0x2", 1);
   faults.connected(confined);
   faults.connected(other);
 

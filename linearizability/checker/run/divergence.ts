@@ -67,7 +67,7 @@ export function divergencesIn(
       ? `That was ${seconds(mismatch.us - lastLoad.us)} after ${lastLoad.how}.`
       : `The mismatch began with ${cause}.`;
     const shared = isShared
-      ? " Another server logged it too, so the leader had expected another result of that transaction."
+      ? " Another server logged it too, so the leader may have prepared it from a wrong state."
       : "";
 
     return {
@@ -76,8 +76,8 @@ export function divergencesIn(
       anomaly: "server has diverged",
       summary:
         `The znodes of server ${server} have differed from what its leader expected since ` +
-        `${seconds(mismatch.us)}, when it logged a digest mismatch at ${txn}. ${since}${shared} No fault had ` +
-        `corrupted its files. See ${logOf(server)}.`,
+        `${seconds(mismatch.us)}, when it logged a digest mismatch at ${txn}. ${since}${shared} ` +
+        `No fault had corrupted its files. See ${logOf(server)}.`,
       ops: [],
       line: -1,
       zxid,

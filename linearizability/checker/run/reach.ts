@@ -25,7 +25,7 @@ export interface Reach {
 }
 
 /** The charts of one subject, such as Zab. */
-export interface SubjectReach {
+interface SubjectReach {
   readonly subject: string;
   readonly charts: readonly ChartReach[];
 }
@@ -40,7 +40,7 @@ export interface ChartReach {
   readonly states: ReadonlySet<string>;
 }
 
-export interface TransitionReach {
+interface TransitionReach {
   /** "path EVENT#index", as in the diagrams. */
   readonly key: string;
   readonly from: string;

@@ -49,7 +49,7 @@ const TIMEOUTS_MS: Readonly<Record<ClientKind, readonly number[]>> = {
   writer: [10_000, LONGEST_TIMEOUT_MS],
   reader: [10_000, LONGEST_TIMEOUT_MS],
   owner: [1000],
-  idler: [1000, 1500],
+  idler: [1000, 2500, 4000],
   roamer: [1000, 1500, 1500, 2500, 4000],
 };
 

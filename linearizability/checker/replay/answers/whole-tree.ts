@@ -522,7 +522,8 @@ class Replay {
   }
 
   #blameWrite(i: number, expected: string, actual: string, hint: WriteFault): void {
-    const [history, timeline] = [this.#history, this.#timeline];
+    const history = this.#history;
+    const timeline = this.#timeline;
     if (this.#access === undefined || !(isErrorOfAcl(expected) || isErrorOfAcl(actual))) {
       this.#findings.add(blameWrite(history, timeline, i, expected, actual, hint));
       return;
@@ -855,7 +856,8 @@ class Replay {
     if (mayRead && err !== "") report("read wrongly rejected", "an answer", err);
     if (!shown || err !== "") return;
 
-    const [expected, actual] = [describeAcl(shown), describeAcl(extra[i]!.acl ?? [])];
+    const expected = describeAcl(shown);
+    const actual = describeAcl(extra[i]!.acl ?? []);
     if (expected !== actual) report("wrong ACL", expected, actual);
   }
 

@@ -481,7 +481,8 @@ class WatchCheck {
     const truth = removed
       ? `it had a ${WATCH_NAMES[removed.kind]} ${path}, which had not fired`
       : "it had no such watch, so the answer should have been NOWATCHER";
-    const [line, zxid] = [operations.completeLine[i]!, operations.zxid[i]!];
+    const line = operations.completeLine[i]!;
+    const zxid = operations.zxid[i]!;
     this.#report("W3 one event per change", "wrong answer about a watch", line, zxid, path, {
       ops: removed ? [i, removed.op] : [i],
       summary: `${clientDid(operations, i)}. But ${truth}.`,
