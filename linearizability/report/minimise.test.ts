@@ -109,7 +109,7 @@ test("answers that follow from a wrong refusal are no further anomalies", () => 
   );
 });
 
-test("the operations near the first txn of an epoch include the last ones of the epoch before", () => {
+test("a violation in a log is shown with the write of its txn, and with no unrelated one", () => {
   const sets = Array.from({ length: 20 }, (_, value) => `1 set /a ${value + 1}`);
   const { lines } = play(["1 create /a 0", ...sets].join("\n"), "legal");
   const history = historyOf(lines);
@@ -121,7 +121,7 @@ test("the operations near the first txn of an epoch include the last ones of the
 
   const violation = { ops: [], line: -1, zxid: makeZxid(7, 1) } as unknown as Violation;
   const { ops } = minimise(history, violation, OPTIONS);
-  expect(ops.map((i) => i - first)).toEqual([-2, -1, 0, 1]);
+  expect(ops.map((i) => i - first)).toEqual([0]);
 });
 
 function planted(seed: number, plant: Plant): Line[] {

@@ -261,9 +261,11 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "fault-tools",
     shows: "fault runs work on other systems too, and find known bugs",
-    seconds: 360,
+    showsInFull: "they judge other people's programs",
+    seconds: 300,
     tests: { folder: "test/fault-tools" },
-    inTurns: ["own-system", "programs", "zab"],
+    inTurns: ["own-system", "zab"],
+    filesOfFullRun: ["programs"],
   },
   {
     name: "ensembles",

@@ -215,6 +215,23 @@ describe.skipIf(kazooPython === null)(
         expect(correct).toContain("The program passed");
       },
     );
+
+    test.concurrent.for([
+      ["stale", "stale-reads", /missed the order.*must call sync before it reads/s],
+      ["fencing", "pause-program", /earlier holder has written.*send a fencing token/s],
+    ] as const)(
+      "%s fails under %s with advice, and passes without its bug",
+      async ([name, nemesis, complaint], { expect }) => {
+        const args = ["--servers=3", `--nemesis=${nemesis}`, "--seconds=20"];
+        const [buggy, correct] = await Promise.all([
+          outcomeOf(name, "buggy", ...args),
+          outcomeOf(name, "correct", ...args),
+        ]);
+
+        expect(buggy).toMatch(complaint);
+        expect(correct).toContain("The program passed");
+      },
+    );
   },
 );
 

@@ -201,6 +201,13 @@ describe("a gap between two epochs", () => {
     );
   });
 
+  test("is bridged by a later digest if the next txn has none", () => {
+    const told = withDigests(txns).map((txn, at) =>
+      at === txns.length - 3 ? { ...txn, digest: null } : txn,
+    );
+    expect(judged(lines, logs(told))).toEqual(["valid"]);
+  });
+
   test("is not bridged if a write is missing in it", () => {
     expect(judged(lines, logs(withDigests(txns), 1))).toEqual(["unknown", "incomplete logs"]);
   });

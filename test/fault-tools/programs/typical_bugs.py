@@ -6,6 +6,7 @@ Usage: typical_bugs.py PROGRAM buggy|correct
 import os
 import signal
 import sys
+import tempfile
 import threading
 import time
 import uuid
@@ -121,7 +122,54 @@ def lock():
     must_keep_changing("The holder of the lock", lambda: len(turns))
 
 
+def stale():
+    """The bug: a reader learns of a write through another channel, and reads without a sync."""
+    reader, writer = connect(), connect()
+    insist(lambda: writer.ensure_path("/order"))
+
+    def hand_over():
+        written = writer.set("/order", b"").version
+        if not IS_BUGGY:
+            reader.sync("/order")
+        if reader.exists("/order").version < written:
+            fail("The reader has missed the order.")
+
+    keep_doing(hand_over)
+
+
+def fencing():
+    """The bug: the resource, a file, accepts a write from an earlier holder of the lock."""
+    resource = tempfile.TemporaryFile("a+")
+    os.fork()
+
+    def write(token):
+        # A resource that fences ignores each line whose token is below that of an earlier one.
+        os.write(resource.fileno(), b"%020d\n" % token)
+        tokens = os.pread(resource.fileno(), 2**30, 0).split()
+        if IS_BUGGY and tokens != sorted(tokens):
+            fail("An earlier holder has written.")
+
+    def take_turn(zk):
+        try:
+            _, stat = zk.create("/holder", ephemeral=True, include_data=True)
+        except NodeExistsError:
+            stat = zk.exists("/holder")
+            if stat is None or stat.ephemeralOwner != zk.client_id[0]:
+                return
+
+        time.sleep(0.5)
+        write(stat.czxid)
+        stat = zk.exists("/holder")
+        if stat is not None and stat.ephemeralOwner == zk.client_id[0]:
+            zk.delete("/holder")
+        time.sleep(0.1)
+
+    zk = connect()
+    keep_doing(lambda: take_turn(zk))
+
+
 signal.signal(signal.SIGTERM, lambda *_: os._exit(0))
 threading.excepthook = lambda thread: fail(repr(thread.exc_value))
-{"parents": parents, "cache": cache, "lock": lock}[sys.argv[1]]()
+PROGRAMS = {"parents": parents, "cache": cache, "lock": lock, "stale": stale, "fencing": fencing}
+PROGRAMS[sys.argv[1]]()
 threading.Event().wait()
