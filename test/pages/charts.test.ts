@@ -155,6 +155,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("one click on an arrow shows its guard, effects, origin and checks, and a second one its source", async () => {
     await page.goto(`${INDEX}#follower`);
+    await button("Open following.discovery").click();
     await clickArrow("LEADERINFO to following.discovery.persistingAcceptedEpoch");
     for (const text of [
       "event.epoch > context.acceptedEpoch",
@@ -181,7 +182,6 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
   test("an arrow shows its action of the proof, which leads to its source and back to the chart", async () => {
     await page.goto(`${INDEX}#follower`);
-    await button("Open following.synchronization").click();
     await button("Fit").click();
     await clickArrow("CURRENT_EPOCH_WRITTEN to following.synchronization.awaitingUpToDate");
     await details().getByText("Implements ackNewLeader of the proof").click();

@@ -34,11 +34,11 @@ export interface Habits {
 
 /** The requests per second of each kind of client. A reader's sync is followed by a read. */
 export const PER_SECOND: Readonly<Record<ClientKind, number>> = {
-  writer: 100,
+  writer: 130,
   reader: 25,
   owner: 20,
   idler: 3,
-  roamer: 55,
+  roamer: 75,
 };
 
 /** Real clients ask for this much, so they stay at a silent server for as long as a fault lasts. */
