@@ -67,7 +67,7 @@ export const keeper: Workload = {
 };
 
 function workloadOn(options: SubtreeOptions): Omit<Workload, "name" | "about"> {
-  const ofResidents = PER_SECOND.writer + 2 * PER_SECOND.reader + PER_SECOND.owner;
+  const ofResidents = PER_SECOND.writer + 4 * PER_SECOND.reader + PER_SECOND.owner;
 
   return {
     perSecond: USUAL_SERVERS * ofResidents + ROAMERS * PER_SECOND.roamer,
@@ -82,8 +82,8 @@ function workloadOn(options: SubtreeOptions): Omit<Workload, "name" | "about"> {
       });
 
       const residents = context.serverAddresses.flatMap((address, index) =>
-        RESIDENTS.map((kind) => {
-          const random = context.random(`${kind} ${index} of ${options.parent}`);
+        RESIDENTS.map((kind, place) => {
+          const random = context.random(`resident ${index}.${place} of ${options.parent}`);
           return runClient({ context, subtrees, random, kind, addresses: address });
         }),
       );

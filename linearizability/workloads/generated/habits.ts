@@ -9,11 +9,11 @@ import type { Random } from "../../../src/testing/random.ts";
  * The clients that stay at one server. A server that has lost its leader holds back every answer
  * behind a write or a sync, so each kind can be answered wrongly when the others cannot.
  * - A writer sends all kinds of requests.
- * - A reader only syncs and reads.
+ * - A reader only syncs and reads. There are two, so that a server has syncs of several sessions.
  * - An owner creates an ephemeral node, and then only reads, as the holder of a lock does.
  * - An idler owns nothing, and reads rarely. Only the reports of its server keep its session alive.
  */
-export const RESIDENTS = ["writer", "reader", "owner", "idler"] as const;
+export const RESIDENTS = ["writer", "reader", "reader", "owner", "idler"] as const;
 export type ClientKind = (typeof RESIDENTS)[number] | "roamer";
 
 export interface Habits {
@@ -35,7 +35,7 @@ export interface Habits {
 /** The requests per second of each kind of client. A reader's sync is followed by a read. */
 export const PER_SECOND: Readonly<Record<ClientKind, number>> = {
   writer: 130,
-  reader: 25,
+  reader: 16,
   owner: 20,
   idler: 3,
   roamer: 75,
@@ -62,6 +62,6 @@ export function drawHabits(kind: ClientKind, random: Random): Habits {
     lifeMs: kind === "roamer" ? random.int(300, 8000) : random.int(4000, 20_000),
     perSecond: PER_SECOND[kind],
     burst,
-    window: writes ? burst + random.pick([0, 3, 20, 100]) : 400,
+    window: writes ? burst + random.pick([0, 3, 20, 100]) : random.pick([1, 400, 400]),
   };
 }

@@ -9,7 +9,7 @@
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../../history/history.ts";
-import { isWrite, Outcome } from "../../../history/operations.ts";
+import { isWrite, type Operations, Outcome } from "../../../history/operations.ts";
 import { clientDid, clientsRequest, stateAt } from "../../findings/phrases.ts";
 import type { Findings, Property } from "../../findings/violation.ts";
 import { FaultFreePeriods } from "../../run/fault-free-periods.ts";
@@ -41,8 +41,12 @@ interface Session {
   expiredLine: number;
   expiredAt: number;
 
-  /** The line of the client's last successful connection. */
+  /** The line of the history, and the time, of the client's last successful connection. */
   connectedLine: number;
+  connectedAt: number;
+
+  /** The requests since then that a server has answered, in their order. */
+  readonly answered: number[];
 
   /** The timeline's row of the first closeSession txn. */
   closed: number;
@@ -226,6 +230,8 @@ function collectSessions(history: History, timeline: Timeline): Map<number, Sess
         expiredLine: -1,
         expiredAt: -1,
         connectedLine: -1,
+        connectedAt: -1,
+        answered: [],
         closed: -1,
         created: false,
         orphanedCreate: null,
@@ -243,6 +249,7 @@ function collectSessions(history: History, timeline: Timeline): Map<number, Sess
     if (state === "connected") {
       session.timeoutMs = timeoutMs ?? session.timeoutMs;
       session.connectedLine = line;
+      session.connectedAt = t;
     } else if (state === "expired") {
       session.expiredLine = line;
       session.expiredAt = t;
@@ -258,15 +265,11 @@ function collectSessions(history: History, timeline: Timeline): Map<number, Sess
 
   for (let i = 0; i < operations.count; i++) {
     const session = sessions.get(operations.session[i]!);
-    // Only answers to writes come from the leader; it does not learn of requests that an isolated
-    // follower answers.
-    if (
-      session === undefined ||
-      operations.outcome[i] === Outcome.info ||
-      !isWrite(operations.op[i]!)
-    ) {
-      continue;
-    }
+    if (session === undefined || !operations.isAnswered(i)) continue;
+    if (operations.invoked[i]! >= session.connectedAt) session.answered.push(i);
+
+    // Only answers to writes come from the leader.
+    if (!isWrite(operations.op[i]!)) continue;
     if (operations.zxid[i]! <= 0 || operations.invoked[i]! <= session.servedAt) continue;
     session.servedAt = operations.invoked[i]!;
     session.servedOp = i;
@@ -282,10 +285,7 @@ export function txnTimeUs({ startedAt }: History, { time }: Timeline, row: numbe
   return (time[row]! - startedAt + 1) * 1000;
 }
 
-/**
- * Checks that a session did not expire sooner after its last write than its timeout allows. This
- * holds only in periods without faults, when pings can reach the leader.
- */
+/** Checks that a session did not expire sooner than its timeout after a request of its client. */
 function checkEarlyExpiry(
   history: History,
   timeline: Timeline,
@@ -294,24 +294,68 @@ function checkEarlyExpiry(
   quiet: FaultFreePeriods,
   add: (op: number, summary: string) => void,
 ): void {
+  const { operations } = history;
   const { closed, servedAt, servedOp, timeoutMs } = session;
   const hasExpired = closed >= 0 && timeline.op[closed]! < 0;
-  if (!hasExpired || servedOp < 0 || timeoutMs === 0 || history.startedAt === 0) return;
+  if (!hasExpired || timeoutMs === 0 || history.startedAt === 0) return;
 
-  const at = txnTimeUs(history, timeline, closed);
   // An answer after the session's end is another violation, which is reported elsewhere.
+  const at = txnTimeUs(history, timeline, closed);
   if (servedAt > at) return;
 
-  const allowed = (timeoutMs - SLACK_TICKS * tickTimeMs) * 1000;
-  if (at - servedAt >= allowed || !quiet.isCalmBetween(servedAt, at)) return;
+  // Without faults, the leader learns of each request in time. With faults, we need evidence.
+  const isWriteTooRecent =
+    servedOp >= 0 &&
+    at - servedAt < (timeoutMs - SLACK_TICKS * tickTimeMs) * 1000 &&
+    quiet.isCalmBetween(servedAt, at);
+  const op = isWriteTooRecent ? servedOp : reportedRequest(operations, session, at, tickTimeMs);
+  if (op === undefined || history.faults.some(({ nemesis }) => nemesis === "clock-drift")) return;
 
-  const zxid = formatZxid(timeline.zxids[closed]! as Zxid);
+  const reached = isWriteTooRecent
+    ? ""
+    : ` Its server ${operations.server[op]} could reach the leader in between, and should have ` +
+      "reported the session as active.";
   add(
-    servedOp,
-    `only ${formatMs(at - servedAt)} after ` +
-      `${clientsRequest(history.operations, servedOp)}, which they had answered. But the ` +
-      `session's timeout is ${timeoutMs} ms. The expiry is transaction ${zxid}.`,
+    op,
+    `only ${formatMs(at - operations.invoked[op]!)} after ` +
+      `${clientsRequest(operations, op)}, which they had answered. But the ` +
+      `session's timeout is ${timeoutMs} ms.${reached} The expiry is transaction ` +
+      `${formatZxid(timeline.zxids[closed]! as Zxid)}.`,
   );
+}
+
+/**
+ * A request within the timeout before the expiry, of which the leader must have learnt; undefined
+ * if there is none.
+ *
+ * A server reports its active clients every half tick. The report must have arrived if the server
+ * afterwards completed two writes of any clients, a tick apart, while this client stayed with it.
+ */
+function reportedRequest(
+  operations: Operations,
+  { answered, timeoutMs }: Session,
+  expiredAt: number,
+  tickTimeMs: number,
+): number | undefined {
+  const { invoked, completed, server, outcome, op } = operations;
+  const tickUs = tickTimeMs * 1000;
+
+  const earliest = expiredAt - timeoutMs * 1000 + CLOCK_TOLERANCE_US;
+  const request = answered.find((i) => invoked[i]! >= earliest);
+  if (request === undefined || server[request]! <= 0) return undefined;
+
+  // The leader may have decided on the expiry a little before it made the txn.
+  const deadline = Math.min(invoked[answered.at(-1)!]!, expiredAt - tickUs / 2);
+  const endOfWriteAfter = (time: number): number => {
+    for (let i = request; i < operations.count && invoked[i]! < deadline; i++) {
+      const isWriteHere = server[i] === server[request] && isWrite(op[i]!);
+      if (isWriteHere && outcome[i] === Outcome.ok && invoked[i]! >= time) return completed[i]!;
+    }
+    return Number.POSITIVE_INFINITY;
+  };
+
+  const firstEnd = endOfWriteAfter(completed[request]!);
+  return endOfWriteAfter(firstEnd + tickUs) <= deadline ? request : undefined;
 }
 
 function formatMs(us: number): string {

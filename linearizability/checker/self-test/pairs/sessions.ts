@@ -172,6 +172,24 @@ const early: Pair[] = each(
   }),
 );
 
+early.push({
+  name: "during a fault, a session expires although its server could report it",
+  property: "S2",
+  black: null,
+  script: `
+    fault pause-leader
+    1 create /a 0
+    2 get /a
+    1 set /a 1
+    wait 2100
+    1 set /a 2
+    2 get /a
+    wait 1100
+    ~ wait 8000
+    2 expires
+    2 told`,
+});
+
 const late: Pair[] = [
   {
     name: "a dead client's session never expires",
