@@ -59,7 +59,10 @@ export class ZabRules {
   commits(zxid: Zxid, quorum: QuorumConfig): void {
     const hasLogged = (id: ServerId) =>
       (id === this.#self ? this.#disk.durable : (this.#acked.get(id) ?? NO_ZXID)) >= zxid;
-    if (isQuorum(quorum, hasLogged)) return;
+
+    // A reconfig may be proposed between a commit and its line in the trace, so only the old
+    // configuration of a joint one is certain to have been asked.
+    if (isQuorum({ ...quorum, also: [] }, hasLogged)) return;
 
     const holders = quorum.voters.filter(hasLogged);
     this.#refuse(

@@ -165,7 +165,7 @@ describe("a tail that only an emptied server had", () => {
     expect(judged(lines, [{ ...back, snapshots: [received] }, log(1, txns), log(2, txns)])).toEqual(
       ["valid"],
     );
-    expect(judged(lines, [back, log(1, txns), log(2, txns)])).toContain("Z2: logs part");
+    expect(judged(lines, [back, log(1, txns), log(2, txns)])).toContain("Z2: logs diverge");
   });
 
   test("is not used as evidence if no log shows how its epoch ended", () => {
@@ -241,7 +241,7 @@ describe("txns at the end of an epoch that came with a snapshot", () => {
   });
 
   test("are missing if there is no snapshot", () => {
-    expect(judged(lines, [without, log(1, txns), log(2, txns)])).toContain("Z2: logs part");
+    expect(judged(lines, [without, log(1, txns), log(2, txns)])).toContain("Z2: logs diverge");
   });
 });
 

@@ -102,7 +102,7 @@ function probablyFollows(evidence: Evidence, violation: Violation, cause: Violat
 
   // A log that lacks a txn has a gap before the next one.
   const isNextTxn = violation.zxid === cause.zxid + 1;
-  if (cause.anomaly === "logs part" && violation.anomaly === "gap in a log") return isNextTxn;
+  if (cause.anomaly === "logs diverge" && violation.anomaly === "gap in a log") return isNextTxn;
 
   if (cause.crashedServer !== undefined) return isOnlyAboutCrashed(evidence, violation, cause);
 

@@ -59,11 +59,21 @@ export function backgroundOf(
     }
   }
 
+  // If a multi changes the znode more than once, its own parts are the nearest explanation.
+  const isOnZnode = (effect: Effect) => effect.path === path || concerns(effect, subject);
+  const isOwnCause =
+    operations.outcome[i] === Outcome.ok && effectsOf(operations, i).filter(isOnZnode).length > 1;
+  if (isOwnCause) {
+    text +=
+      ` Several parts of this multi change ${path} or its children. The result of each part must ` +
+      "show the changes of the parts before it, and none of those after it.";
+  }
+
   // A wrong counter stays wrong through later changes, until an answer shows it.
   const since = aspect === "counter" ? lastSightOfCounter(operations, path, zxid) : last?.zxid;
   const failed = earlier
     .filter((op) => timeline.orderedAt[op]! > (since ?? 0))
-    .findLast((op) => mayHaveLeftEffect(operations, op, i, subject));
+    .findLast((op) => !isOwnCause && mayHaveLeftEffect(operations, op, i, subject));
   if (failed !== undefined) {
     text +=
       ` Also before that answer, ${clientsRequest(operations, failed)} failed with ` +

@@ -6,14 +6,14 @@
  * `overdue-sessions.ts` checks that sessions do expire. The replay checks that a session writes
  * nothing after its end, and that its ephemeral nodes are deleted.
  */
-import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
+import { epochOf, formatZxid, makeZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../../history/history.ts";
-import { isWrite, type Operations, Outcome } from "../../../history/operations.ts";
+import { isWrite, Op, type Operations, Outcome } from "../../../history/operations.ts";
 import { clientDid, clientsRequest, stateAt } from "../../findings/phrases.ts";
 import type { Findings, Property } from "../../findings/violation.ts";
 import { FaultFreePeriods } from "../../run/fault-free-periods.ts";
-import type { MergedLog } from "../logs/merged-log.ts";
+import { lowerBound, type MergedLog } from "../logs/merged-log.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 
 /** Time in µs during which a fault can have consequences (an election, a slow disk). */
@@ -311,16 +311,21 @@ function checkEarlyExpiry(
   const op = isWriteTooRecent ? servedOp : reportedRequest(operations, session, at, tickTimeMs);
   if (op === undefined || history.faults.some(({ nemesis }) => nemesis === "clock-drift")) return;
 
-  const reached = isWriteTooRecent
-    ? ""
-    : ` Its server ${operations.server[op]} could reach the leader in between, and should have ` +
-      "reported the session as active.";
+  // Either a new leader has not started the timeout again, or a report has not counted.
+  const zxid = timeline.zxids[closed]! as Zxid;
+  const firstOfEpoch = lowerBound(timeline.zxids, makeZxid(epochOf(zxid), 0));
+  const ledUs = at - txnTimeUs(history, timeline, firstOfEpoch);
+  const cause =
+    ledUs < timeoutMs * 1000
+      ? `The leader's first transaction was only ${formatMs(ledUs)} old, and a new leader must ` +
+        "give each session its whole timeout."
+      : `The client's server ${operations.server[op]} was in contact with the leader in between.`;
+
   add(
     op,
-    `only ${formatMs(at - operations.invoked[op]!)} after ` +
-      `${clientsRequest(operations, op)}, which they had answered. But the ` +
-      `session's timeout is ${timeoutMs} ms.${reached} The expiry is transaction ` +
-      `${formatZxid(timeline.zxids[closed]! as Zxid)}.`,
+    `only ${formatMs(at - operations.invoked[op]!)} after they had responded to ` +
+      `${clientsRequest(operations, op)}. But the session's timeout is ${timeoutMs} ms. ` +
+      `${cause} The expiry is transaction ${formatZxid(zxid)}.`,
   );
 }
 
@@ -340,15 +345,18 @@ function reportedRequest(
   const { invoked, completed, server, outcome, op } = operations;
   const tickUs = tickTimeMs * 1000;
 
+  // Apache does not count an authentication as activity.
   const earliest = expiredAt - timeoutMs * 1000 + CLOCK_TOLERANCE_US;
-  const request = answered.find((i) => invoked[i]! >= earliest);
+  const request = answered.find((i) => invoked[i]! >= earliest && op[i] !== Op.auth);
   if (request === undefined || server[request]! <= 0) return undefined;
 
   // The leader may have decided on the expiry a little before it made the txn.
   const deadline = Math.min(invoked[answered.at(-1)!]!, expiredAt - tickUs / 2);
   const endOfWriteAfter = (time: number): number => {
     for (let i = request; i < operations.count && invoked[i]! < deadline; i++) {
-      const isWriteHere = server[i] === server[request] && isWrite(op[i]!);
+      // A server closes a local session without the leader.
+      const needsLeader = isWrite(op[i]!) && op[i] !== Op.closeSession;
+      const isWriteHere = server[i] === server[request] && needsLeader;
       if (isWriteHere && outcome[i] === Outcome.ok && invoked[i]! >= time) return completed[i]!;
     }
     return Number.POSITIVE_INFINITY;

@@ -77,8 +77,9 @@ class Resolver {
     const { operations } = this.#history;
     const { session, type } = this.#headers;
 
-    // A local session has no createSession txn, and its close is not a txn either.
-    const globalSessions = new Set(session.filter((_, row) => type[row] === OpCode.createSession));
+    // A local session has no createSession txn, and its close is not a txn either. But the close is
+    // one if the session's upgrade had begun, even if a failover has lost that.
+    const globalSessions = new Set(session.filter((_, row) => isSessionTxn(type[row]!)));
     // A server in read-only mode creates local sessions, whatever the setting.
     const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
     const ofReadOnly = new Set(readOnly.map((line) => operations.sessions.index(line.session)));

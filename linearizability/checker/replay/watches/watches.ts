@@ -678,6 +678,9 @@ class WatchCheck {
     client.lastEventZxid = Math.max(client.lastEventZxid, zxid);
     const [writer] = this.#causeOf(zxid);
     if (writer !== undefined && event.t < this.#history.operations.invoked[writer]!) {
+      const restored = isCatchingUp
+        ? " The client had just restored this watch on a new connection (setWatches)."
+        : "";
       this.#report(
         "C6 reads return only written values",
         "event from the future",
@@ -688,8 +691,8 @@ class WatchCheck {
           ops: [writer],
           blamesLine: true,
           summary:
-            `${describeEvent(event)}. But the cause, ` +
-            `${clientsRequest(this.#history.operations, writer)}, had not been sent yet.`,
+            `${describeEvent(event)}. But no such change had been requested yet: the next one, ` +
+            `${clientsRequest(this.#history.operations, writer)}, was sent only later.${restored}`,
         },
       );
     }
