@@ -37,6 +37,7 @@ type Sources<Event extends { readonly type: string }> = Readonly<
 
 export const PEER_EVENTS: Sources<PeerEvent> = {
   RECOVERED: "disk",
+  STANDALONE_REFUSED: "disk",
   TREE_DIFFERS: "wire",
   EPOCH_OVERTAKEN: "wire",
   STORAGE_FAILED: "disk",
@@ -72,6 +73,8 @@ export const PEER_EVENTS: Sources<PeerEvent> = {
   LEARNER_LEFT: "inside",
   LISTEN_FAILED: "wire",
   QUORUM_LOST: "clock",
+  OUTVOTED: "inside",
+  DISK_UNUSABLE: "disk",
   COUNTER_EXHAUSTED: "inside",
   LEADERSHIP_TRANSFERRED: "wire",
   ACK: "wire",
@@ -302,6 +305,7 @@ export const SUSPICION_EVENTS: Sources<SuspicionEvent> = {
   EPOCH_OVERTAKEN: "wire",
   OTHER_HISTORY: "wire",
   HISTORY_ELSEWHERE: "wire",
+  PAUSE_ENDED: "wire",
   WRITE_WAITS: "clock",
   WRITE_ENDED: "disk",
   DISK_FULL: "disk",

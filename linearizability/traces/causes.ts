@@ -76,11 +76,6 @@ export function factCausedBy(effect: AskedEffect, sid: unknown): string | null {
   }
 }
 
-/**
- * A server stops with these codes because it judges its history, and its storage has not failed.
- */
-const REFUSALS_OF_THE_PEER: readonly unknown[] = ["OTHER_ENSEMBLE", "HISTORY_AT_STAKE"];
-
 /** The cause that an event of a chart requires; null if it can come from outside at any time. */
 export function causeNeededBy(event: TracedEvent): string | null {
   switch (event.type) {
@@ -95,9 +90,7 @@ export function causeNeededBy(event: TracedEvent): string | null {
     case "SNAPSHOT_TAKEN":
       return factOf(event.type, event["zxid"]);
     case "STORAGE_FAILED":
-      return REFUSALS_OF_THE_PEER.includes(event["code"])
-        ? null
-        : factOf(event.type, event["code"]);
+      return factOf(event.type, event["code"]);
     case "LOOK":
       return factOf("LOOK", event["zxid"], event["currentEpoch"]);
     case "APPOINTED":

@@ -56,7 +56,14 @@ import {
   observedAlphabet,
 } from "./harnesses/observed-server-harness.ts";
 import { OUTVOTED, type PeerVariant, peerAlphabet } from "./harnesses/peer-alphabet.ts";
-import { DAMAGED, EMPTY, EXHAUSTED, recoveredFrom, USED } from "./harnesses/peer-disks.ts";
+import {
+  DAMAGED,
+  EMPTY,
+  EXHAUSTED,
+  OF_A_MEMBER,
+  recoveredFrom,
+  USED,
+} from "./harnesses/peer-disks.ts";
 import { INIT_LIMIT_MS, PeerHarness } from "./harnesses/peer-harness.ts";
 import { RECONFIG_INPUT, ReconfigHarness, reconfigAlphabet } from "./harnesses/reconfig-harness.ts";
 import { recoveryScripts } from "./harnesses/recovery-disks.ts";
@@ -518,6 +525,15 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         observers: [],
         standalone: true,
         disk: EMPTY,
+      }),
+      peerSetting("a member that is started alone", 1, {
+        ...three,
+        self: 0,
+        kind: "participant",
+        voters: [0],
+        observers: [],
+        standalone: true,
+        disk: OF_A_MEMBER,
       }),
     ],
   },

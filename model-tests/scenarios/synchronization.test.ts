@@ -472,7 +472,7 @@ test.for([
     crash(s2, s3);
     if (sender === "Apache") {
       before(s4.server!.member.leaderRole!, "epochAcked", (handler) =>
-        Object.assign(handler, { identity: undefined, historyEnd: null }),
+        Object.assign(handler, { identity: undefined, lineage: null }),
       );
     }
 

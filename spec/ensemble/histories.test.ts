@@ -1,97 +1,140 @@
 import { expect, test } from "vitest";
-import { type Epoch, makeZxid, NO_ZXID, type Zxid } from "../vocabulary.ts";
+import { type Epoch, makeZxid, type Zxid } from "../vocabulary.ts";
 import {
-  committedWithoutMark,
+  apacheSender,
+  compareHistories,
   epochInVotes,
-  type Finding,
   hasNothingToKeep,
   isWholeEnsemble,
-  lastSharedBy,
-  lossBy,
-  mayTrustZxids,
+  mayKeepHistory,
   mayVoteFor,
   type Origin,
-  type Relation,
-  relationOf,
-  type Stamp,
+  originOf,
+  type Sender,
 } from "./histories.ts";
+import type { Finding, Lineage, Period, Writer } from "./lineage.ts";
 
-test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, obeys: boolean]>([
-  ["a leader of a later epoch", 3, 0x2_0000_0004, false, false],
-  ["a second leader of the same epoch", 2, 0x1_0000_0009, false, false],
-  ["a leader that has not applied it yet", 2, 0x2_0000_0004, false, true],
-  ["an observer master that lags", 2, 0x1_0000_0009, true, true],
-])("Apache takes back a committed txn as %s", ([, epoch, zxid, isObserver, obeys]) => {
-  const committed = 0x2_0000_0005 as Zxid;
-  const lastShared = lastSharedBy(
-    { zxid: zxid as Zxid, epoch: epoch as Epoch, isObserver },
-    committed,
+function period(writer: Writer, first: number, last: number, id = "a"): Period {
+  return { writer, first: first as Zxid, last: last as Zxid, id };
+}
+
+/** By default, its last txn is a change. */
+function lineage(
+  periods: readonly Period[],
+  lastChange: number = periods.at(-1)?.last ?? 0,
+): Lineage {
+  return { periods, lastChange: lastChange as Zxid, lastTxnId: null };
+}
+
+function sender(periods: readonly Period[], more: Partial<Sender> = {}): Sender {
+  return {
+    lineage: lineage(periods),
+    finding: "unknown",
+    isEstablished: true,
+    mayLag: false,
+    ...more,
+  };
+}
+
+/** What a learner does, by the guards of the peer chart. */
+function reaction(own: Lineage, mark: number | null, from: Sender, epoch = 2) {
+  const found = compareHistories(own, mark as Zxid | null, from, epoch as Epoch);
+  if (found.lastAcknowledged > found.lastCommon) return "refuses";
+  return found.isOtherHistory ? "sets its files aside" : "obeys";
+}
+
+const FIRST = period("leader", 0x1_0000_0001, 0x1_0000_0009);
+const SECOND = period("leader", 0x2_0000_0001, 0x2_0000_0005);
+const SHORTER = period("leader", 0x2_0000_0001, 0x2_0000_0003);
+const RIVAL = period("leader", 0x2_0000_0001, 0x2_0000_0009, "b");
+const ALONE = period("standalone", 0x1_0000_000a, 0x1_0000_000c);
+const MEMBER = lineage([FIRST, SECOND]);
+
+test.for<[who: string, epoch: number, zxid: number, isObserver: boolean, expected: string]>([
+  ["a leader of a later epoch", 3, 0x2_0000_0004, false, "refuses"],
+  ["a second leader of the same epoch", 2, 0x1_0000_0009, false, "refuses"],
+  ["a leader that has not applied it yet", 2, 0x2_0000_0004, false, "obeys"],
+  ["a leader that has applied nothing yet", 2, 0x2_0000_0000, false, "obeys"],
+  ["an observer master that lags", 2, 0x1_0000_0009, true, "obeys"],
+])("Apache takes back a committed txn as %s", ([, epoch, zxid, isObserver, expected]) => {
+  const apache = apacheSender(zxid as Zxid, epoch as Epoch, { isObserver });
+
+  expect(reaction(MEMBER, SECOND.last, apache, epoch)).toBe(expected);
+});
+
+test("a learner gives up txns that were never committed", () => {
+  expect(reaction(MEMBER, SHORTER.last, sender([FIRST, SHORTER]))).toBe("obeys");
+});
+
+test("a learner keeps a committed change, also if the leader has used its zxid again", () => {
+  expect(reaction(MEMBER, SECOND.last, sender([FIRST, SHORTER]))).toBe("refuses");
+  expect(reaction(MEMBER, SECOND.last, sender([FIRST, RIVAL]))).toBe("refuses");
+});
+
+test("a learner gives up committed sessions, but keeps its files", () => {
+  const own = lineage([FIRST, SECOND], SHORTER.last);
+
+  expect(reaction(own, SECOND.last, sender([FIRST, SHORTER]))).toBe("sets its files aside");
+});
+
+test("all that a standalone server has written counts as acknowledged, whatever the mark says", () => {
+  const leader = sender([FIRST, SECOND]);
+
+  expect(reaction(lineage([FIRST, ALONE]), FIRST.last, leader)).toBe("refuses");
+  expect(reaction(lineage([FIRST, ALONE], FIRST.last), null, leader)).toBe("sets its files aside");
+});
+
+test("without a mark, all txns count as committed until a quorum follows the leader", () => {
+  expect(reaction(MEMBER, null, sender([FIRST, RIVAL], { isEstablished: false }))).toBe("refuses");
+  expect(reaction(MEMBER, null, sender([FIRST, RIVAL]))).toBe("sets its files aside");
+});
+
+test("a follower that lags may take back committed txns, unless it has changes of its own", () => {
+  expect(reaction(MEMBER, SECOND.last, sender([FIRST, SHORTER], { mayLag: true }))).toBe("obeys");
+  expect(reaction(MEMBER, SECOND.last, sender([FIRST, RIVAL], { mayLag: true }))).toBe("refuses");
+});
+
+test("a leader that has another txn at the learner's last zxid does not have that period", () => {
+  expect(reaction(MEMBER, SECOND.last, sender([FIRST, SECOND], { finding: "other" }))).toBe(
+    "refuses",
   );
-  const own = {
-    origin: "ensemble",
-    lastZxid: committed,
-    lastChange: null,
-    changedUpTo: committed,
-  } as const;
-
-  const loss = lossBy({ own, committed, relation: null, lastShared });
-  if (obeys) expect(loss).toBeNull();
-  else expect(loss).not.toBeNull();
 });
 
-const stampAt = (zxid: number): Stamp => ({ zxid: zxid as Zxid, timeMs: 0, sessionId: null });
+test("Apache's zxids prove nothing of a period that was written alone", () => {
+  const apache = apacheSender(0x3_0000_0001 as Zxid, 3 as Epoch);
+  const found = compareHistories(lineage([FIRST, ALONE]), null, apache, 3 as Epoch);
 
-/** The learner has a committed change at 5, and then sessions. The leader's zxids reach `upTo`. */
-test.for<[Origin, Relation | null, upTo: number, "obeys" | "loses" | "may lose"]>([
-  ["ensemble", "shared", 4, "loses"],
-  ["ensemble", "shared", 5, "obeys"],
-  ["ensemble", "diverged", 9, "loses"],
-  ["standalone", "sameChanges", 5, "obeys"],
-  ["standalone", "unproven", 9, "may lose"],
-  ["standalone", null, 9, "may lose"],
-  ["restored", "unproven", 9, "may lose"],
-  ["restored", "sameChanges", 9, "obeys"],
-  ["restored", "sameChanges", 1000 * 2 ** 32, "may lose"],
-  ["restored", "shared", 1000 * 2 ** 32, "obeys"],
-  ["restored", "unproven", 4, "loses"],
-  ["restored", "diverged", 9, "loses"],
-])("a learner of the origin %s, %s up to %i, %s", ([origin, relation, upTo, expected]) => {
-  const lastZxid = (origin === "restored" ? 1000 * 2 ** 32 : 9) as Zxid;
-  const own = { origin, lastZxid, lastChange: stampAt(5), changedUpTo: 5 as Zxid };
-  const loss = lossBy({ own, committed: 9 as Zxid, relation, lastShared: upTo as Zxid });
-
-  const verdict = loss?.isCertain ? "loses" : "may lose";
-  expect(loss === null ? "obeys" : verdict).toBe(expected);
+  expect(found).toMatchObject({ lastCommon: FIRST.last, isCertain: false });
 });
 
-test("a leader that has the last named change may still lack a later removal of a node", () => {
-  const lastZxid = 9 as Zxid;
-  const own = {
-    origin: "standalone",
-    lastZxid,
-    lastChange: stampAt(5),
-    changedUpTo: 7 as Zxid,
-  } as const;
-  const loss = lossBy({ own, committed: lastZxid, relation: "sameChanges", lastShared: lastZxid });
+const UNKNOWN = period("unknown", 0, 0x2_0000_0005);
 
-  expect(loss).toEqual({ after: null, upTo: 7, isCertain: false });
+test.for<[string, "DIFF" | "TRUNC", leaders: Period, learners: Period, Finding, mayKeep: boolean]>([
+  ["the same period", "DIFF", SECOND, SHORTER, "unknown", true],
+  ["the same period", "TRUNC", SHORTER, SECOND, "unknown", true],
+  ["the same period with another txn", "DIFF", SECOND, SHORTER, "other", false],
+  ["another period", "DIFF", RIVAL, SECOND, "unknown", false],
+  ["another period", "TRUNC", SHORTER, RIVAL, "unknown", false],
+  ["an unknown period", "DIFF", RIVAL, UNKNOWN, "unknown", true],
+  ["an unknown period", "TRUNC", SHORTER, UNKNOWN, "unknown", false],
+  ["a period written alone", "DIFF", UNKNOWN, ALONE, "unknown", false],
+  ["a period written alone whose last txn is found", "DIFF", UNKNOWN, ALONE, "same", true],
+  ["the same period written alone", "TRUNC", ALONE, ALONE, "unknown", false],
+])("a learner with %s and the plan %s", ([, plan, leaders, learners, finding, expected]) => {
+  expect(mayKeepHistory(plan, lineage([leaders]), lineage([learners]), finding)).toBe(expected);
 });
 
-test.for([
-  { lastShared: 8, isInDoubt: true },
-  { lastShared: 9, isInDoubt: false },
-])("the zxid of a removal is trusted only if no committed txn is dropped: %o", (expected) => {
-  const committed = 9 as Zxid;
-  const own = {
-    origin: "ensemble",
-    lastZxid: 10 as Zxid,
-    lastChange: stampAt(5),
-    changedUpTo: 7 as Zxid,
-  } as const;
-  const lastShared = expected.lastShared as Zxid;
-  const loss = lossBy({ own, committed, relation: "shared", lastShared });
+const RESTORE = period("restore", 0x9_0000_0000, 0x9_0000_0000);
 
-  expect(loss).toEqual(expected.isInDoubt ? { after: null, upTo: 7, isCertain: false } : null);
+test.for<[Origin, Period[]]>([
+  ["ensemble", []],
+  ["ensemble", [FIRST, ALONE, SECOND]],
+  ["standalone", [FIRST, ALONE]],
+  ["restored", [FIRST, RESTORE]],
+  ["restored", [RESTORE, period("standalone", 0x9_0000_0001, 0x9_0000_0004)]],
+  ["ensemble", [RESTORE, period("leader", 0xa_0000_0001, 0xa_0000_0001)]],
+])("without epoch files, the lineage shows the origin %s", ([origin, periods]) => {
+  expect(originOf(lineage(periods))).toBe(origin);
 });
 
 test.for<[Origin, peerEpoch: number, mayVote: boolean]>([
@@ -101,9 +144,9 @@ test.for<[Origin, peerEpoch: number, mayVote: boolean]>([
   ["ensemble", 4, true],
   ["standalone", 4, true],
 ])("a server of the origin %s in epoch 5, and a candidate of epoch %i", ([origin, epoch, may]) => {
-  const own = { origin, lastZxid: makeZxid(5 as Epoch, 1) };
+  const lastZxid = makeZxid(5 as Epoch, 1);
 
-  expect(mayVoteFor(own, { peerEpoch: epoch as Epoch })).toBe(may);
+  expect(mayVoteFor(origin, lastZxid, { peerEpoch: epoch as Epoch })).toBe(may);
   expect(epochInVotes(origin, 5 as Epoch)).toBe(origin === "restored" ? 0 : 5);
 });
 
@@ -114,31 +157,8 @@ test.for<[Origin, lastZxid: number, changedUpTo: number, hasNothing: boolean]>([
   ["standalone", 2 ** 32 + 3, 0, false],
   ["ensemble", 3, 0, false],
 ])("a history of the origin %s up to %i, changed up to %i", ([origin, last, changed, expected]) => {
-  const zxids = { lastZxid: last as Zxid, changedUpTo: changed as Zxid };
-  expect(hasNothingToKeep({ origin, lastTxn: null, lastChange: null, ...zxids })).toBe(expected);
-});
-
-test.for<[lastTxn: Finding, lastChange: Finding, trusting: Relation, distrusting: Relation]>([
-  ["same", "unknown", "shared", "shared"],
-  ["unknown", "unknown", "shared", "unproven"],
-  ["unknown", "same", "shared", "sameChanges"],
-  ["unknown", "other", "diverged", "diverged"],
-  ["other", "same", "sameChanges", "sameChanges"],
-  ["other", "unknown", "unproven", "unproven"],
-])("the last txn is %s, and the last change %s", ([lastTxn, lastChange, trusting, distrusting]) => {
-  expect(relationOf({ lastTxn, lastChange }, true)).toBe(trusting);
-  expect(relationOf({ lastTxn, lastChange }, false)).toBe(distrusting);
-});
-
-test("zxids are trusted only if leaders of one ensemble have written both histories", () => {
-  expect(mayTrustZxids(["ensemble", "ensemble"], true)).toBe(true);
-  expect(mayTrustZxids(["ensemble", "ensemble"], false)).toBe(false);
-  expect(mayTrustZxids(["ensemble", "restored"], true)).toBe(false);
-});
-
-test("without a mark, all txns count as committed until a quorum follows the leader", () => {
-  expect(committedWithoutMark(9 as Zxid, { isLeaderEstablished: false })).toBe(9);
-  expect(committedWithoutMark(9 as Zxid, { isLeaderEstablished: true })).toBe(NO_ZXID);
+  const periods = last === 0 ? [] : [period("standalone", 1, last)];
+  expect(hasNothingToKeep(origin, lineage(periods, changed))).toBe(expected);
 });
 
 test("only all voters together are a whole ensemble", () => {

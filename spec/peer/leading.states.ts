@@ -41,6 +41,8 @@ export const leading = peerSetup.createStateConfig({
   exit: "learners.close",
   on: {
     QUORUM_LOST: toSettling,
+    OUTVOTED: toSettling,
+    DISK_UNUSABLE: toSettling,
     LISTEN_FAILED: toSettling,
 
     // The promise of a learner that has left remains valid, because it is on its disk.

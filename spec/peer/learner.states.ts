@@ -21,7 +21,9 @@ import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import { type LearnerKind, NO_ZXID, type Zxid } from "../vocabulary.ts";
 import {
+  comparisonIn,
   EPOCH_ALREADY_ACCEPTED,
+  type PeerContext,
   type PeerEvent,
   peerSetup,
   reportedZxid,
@@ -43,6 +45,33 @@ const onNewLeader = <Target extends string>(target: Target) =>
       description: "The epoch differs from the accepted one, so this leader cannot be trusted.",
     },
   ] as const;
+
+/** The transitions for a TRUNC or SNAP that would cost a write (spec/ensemble/histories.ts). */
+const refusals = [
+  {
+    guard: "establishedLeaderLacksWrites",
+    target: "#peer.refusing",
+    description: "A quorum serves without writes that this server knows were acknowledged.",
+    actions: {
+      type: "history.keep",
+      params: ({ event }: { event: PeerEvent }) => ({ comparison: comparisonIn(event)! }),
+    },
+  },
+  {
+    guard: "leaderLacksWrites",
+    target: toSettling,
+    description:
+      "The leader has no quorum yet, and may be the one whose files are wrong. " +
+      "This server keeps its writes, and helps to elect another one.",
+    actions: {
+      type: "leader.avoid",
+      params: ({ context, event }: { context: PeerContext; event: PeerEvent }) => ({
+        leader: context.leader!,
+        comparison: comparisonIn(event)!,
+      }),
+    },
+  },
+] as const;
 
 /** Zab phase 1. `info` is the packet with which the learner introduces itself. */
 function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
@@ -200,8 +229,8 @@ function synchronization(kind: LearnerKind) {
               params: ({ context }) => ({ after: context.lastZxid }),
             },
           },
-          TRUNC: "truncating",
-          SNAP: "receivingSnapshot",
+          TRUNC: [...refusals, { target: "truncating" }],
+          SNAP: [...refusals, { target: "receivingSnapshot" }],
         },
       },
 

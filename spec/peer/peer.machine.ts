@@ -22,7 +22,7 @@ import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
-import { forgetRole, initialContext, peerSetup, reportedZxid } from "./setup.ts";
+import { forgetRole, initialContext, type PeerEvent, peerSetup, reportedZxid } from "./setup.ts";
 
 /** Copies into the context what recovery has found on disk. */
 const takeRecovered = peerSetup.assign(({ event }) => {
@@ -52,6 +52,14 @@ const rootState = peerSetup.createStateConfig({
           { guard: "isStandalone", target: "standalone", actions: takeRecovered },
           { target: "looking", actions: takeRecovered },
         ],
+        STANDALONE_REFUSED: {
+          target: "refusing",
+          description: "Alone, this server may lack writes that its ensemble has acknowledged.",
+          actions: {
+            type: "server.exit",
+            params: ({ event }) => ({ code: 1, reason: `OTHER_ENSEMBLE: ${event.message}` }),
+          },
+        },
         // The connection of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
@@ -79,6 +87,7 @@ const rootState = peerSetup.createStateConfig({
       exit: "standalone.close",
       on: {
         LOG_APPENDED: hot("standalone.appended", { checksGuard: "quorumHasLogged" }),
+        COUNTER_EXHAUSTED: { target: "failed", description: "The last epoch has no zxids left." },
       },
     },
 
@@ -178,6 +187,13 @@ const rootState = peerSetup.createStateConfig({
       },
     },
 
+    refusing: {
+      type: "final",
+      description:
+        "The disk works, but going on could lose acknowledged writes. " +
+        "The server exits with its files unchanged, and its operator decides.",
+    },
+
     failed: {
       type: "final",
       description:
@@ -185,15 +201,21 @@ const rootState = peerSetup.createStateConfig({
         "The server exits, and an operator must restart it.",
       entry: {
         type: "server.exit",
-        params: ({ event }) => ({
-          code: 1,
-          reason:
-            event.type === "STORAGE_FAILED" ? `${event.code}: ${event.message}` : EPOCHS_EXHAUSTED,
-        }),
+        params: ({ event }) => ({ code: 1, reason: reasonOfFailure(event) }),
       },
     },
   },
 });
+
+function reasonOfFailure(event: PeerEvent): string {
+  if (event.type === "STORAGE_FAILED") return `${event.code}: ${event.message}`;
+  return event.type === "COUNTER_EXHAUSTED" ? ZXIDS_EXHAUSTED : EPOCHS_EXHAUSTED;
+}
+
+/** No standalone server lives long enough to use up all zxids, so the cause is in its files. */
+const ZXIDS_EXHAUSTED =
+  "EOVERFLOW: the data files end at the highest possible zxid, so this server cannot write. " +
+  "Copy the znodes to a new server with: zoetrope restore DATA_DIR --into HOST:PORT";
 
 /**
  * The reason for the exit when there is no epoch left. That happens after two million elections, or

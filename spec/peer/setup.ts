@@ -8,6 +8,7 @@
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
+import type { Comparison } from "../ensemble/histories.ts";
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { MAX_EPOCH, NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
@@ -89,6 +90,8 @@ export type PeerEvent =
       readonly currentEpoch: Epoch;
       readonly damaged?: true;
     }
+  /** The files belong to an ensemble, and this server was started without one. */
+  | { readonly type: "STANDALONE_REFUSED"; readonly message: string }
   /** After the txn `zxid`, a quorum of other servers had a different tree than this server. */
   | { readonly type: "TREE_DIFFERS"; readonly zxid: Zxid }
   | { readonly type: "STORAGE_FAILED"; readonly code: string; readonly message: string }
@@ -133,8 +136,9 @@ export type PeerEvent =
   | { readonly type: "LEADER_LOST"; readonly reason: string }
   | { readonly type: "LEADERINFO"; readonly epoch: Epoch }
   | { readonly type: "DIFF"; readonly zxid: Zxid }
-  | { readonly type: "TRUNC"; readonly zxid: Zxid }
-  | { readonly type: "SNAP"; readonly zxid: Zxid }
+  /** The searches of Zab leave out the `comparison`, because they have no operator. */
+  | { readonly type: "TRUNC"; readonly zxid: Zxid; readonly comparison?: Comparison }
+  | { readonly type: "SNAP"; readonly zxid: Zxid; readonly comparison?: Comparison }
   | { readonly type: "NEWLEADER"; readonly epoch: Epoch }
   | { readonly type: "UPTODATE" }
   | { readonly type: "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "REVALIDATE" }
@@ -159,7 +163,12 @@ export type PeerEvent =
   | { readonly type: "LEARNER_LEFT"; readonly from: ServerId }
   /** The quorum port could not be opened. */
   | { readonly type: "LISTEN_FAILED"; readonly message: string }
+  /** Too few followers are in contact with this leader. */
   | { readonly type: "QUORUM_LOST" }
+  /** Another server has the votes of a quorum, or leads already. */
+  | { readonly type: "OUTVOTED" }
+  /** This leader's disk is full, hangs or is far behind, and a quorum can do without it. */
+  | { readonly type: "DISK_UNUSABLE" }
   /** The epoch has no zxids left. */
   | { readonly type: "COUNTER_EXHAUSTED" }
   /** A server without a role has accepted this later epoch, so it refuses this leader. */
@@ -201,6 +210,10 @@ export type PeerEffect =
   | { readonly type: "readOnly.close" }
   | { readonly type: "leader.connect"; readonly leader: ServerId }
   | { readonly type: "leader.disconnect" }
+  /** Ignores all votes for this leader for a while, and tells the operator why. */
+  | { readonly type: "leader.avoid"; readonly leader: ServerId; readonly comparison: Comparison }
+  /** Ends the process with its files unchanged, and tells the operator what is at stake. */
+  | { readonly type: "history.keep"; readonly comparison: Comparison }
   | {
       readonly type: "packet.send";
       readonly packet: "FOLLOWERINFO" | "OBSERVERINFO";
@@ -289,6 +302,19 @@ function hasMoreRecentHistory(context: PeerContext, event: EpochAcked): boolean 
   return event.currentEpoch > context.currentEpoch;
 }
 
+/**
+ * Whether a TRUNC or SNAP would remove an acknowledged change of a node. Zab never asks for that,
+ * so an operator has replaced files, and this server may have the last copy of the change.
+ */
+function dropsAcknowledgedWrites(event: PeerEvent): boolean {
+  const comparison = comparisonIn(event);
+  return comparison !== undefined && comparison.lastAcknowledged > comparison.lastCommon;
+}
+
+export function comparisonIn(event: PeerEvent): Comparison | undefined {
+  return event.type === "TRUNC" || event.type === "SNAP" ? event.comparison : undefined;
+}
+
 /** The params of the guard `quorumHasLogged`: may the txns up to `zxid` be committed? */
 export interface CommitQuestion {
   readonly zxid: Zxid;
@@ -353,6 +379,9 @@ export const peerSetup = setup({
       event.type === "LEADERINFO" && event.epoch === context.acceptedEpoch,
     namesAcceptedEpoch: ({ context, event }) =>
       event.type === "NEWLEADER" && event.epoch === context.newEpoch,
+    leaderLacksWrites: ({ event }) => dropsAcknowledgedWrites(event),
+    establishedLeaderLacksWrites: ({ event }) =>
+      dropsAcknowledgedWrites(event) && comparisonIn(event)!.isLeaderEstablished,
 
     // At a leader
     epochsExhausted: ({ context }) => context.newEpoch > MAX_EPOCH,

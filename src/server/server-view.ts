@@ -172,7 +172,7 @@ function viewOf(
 /** Problems that do not keep the server from serving, as sentences. */
 function troublesOf({ storage, member, database }: Server): string[] {
   const troubles = [...storage.health.troubles, ...member.identity.troubles];
-  if (member.peer.hasTag("established") && database.lineage.hasDissent) {
+  if (member.peer.hasTag("established") && database.agreement.hasDissent) {
     troubles.push("Its tree differs from its leader's.");
   }
   return troubles;

@@ -97,6 +97,14 @@ const vote: fc.Arbitrary<Vote> = record({
 });
 const none = fc.constant({});
 
+const comparison = record({
+  lastAcknowledged: zxid,
+  lastCommon: zxid,
+  isCertain: fc.boolean(),
+  isLeaderEstablished: fc.boolean(),
+  isOtherHistory: fc.boolean(),
+});
+
 const peer = samples(
   peerMachine,
   record({
@@ -118,6 +126,7 @@ const peer = samples(
     ),
     EPOCH_OVERTAKEN: record({ epoch }),
     TREE_DIFFERS: record({ zxid }),
+    STANDALONE_REFUSED: record({ message: reason }),
     MEMBERSHIP_CHANGED: record({ quorum, kind: pick("participant", "observer") }),
     STORAGE_FAILED: record({ code: fc.constant("EIO"), message: fc.constant("read failed") }),
     ACCEPTED_EPOCH_WRITTEN: record({ epoch }),
@@ -131,8 +140,8 @@ const peer = samples(
     LEADER_LOST: record({ reason }),
     LEADERINFO: record({ epoch }),
     DIFF: record({ zxid }),
-    TRUNC: record({ zxid }),
-    SNAP: record({ zxid }),
+    TRUNC: rarely(record({ zxid, comparison }), record({ zxid })),
+    SNAP: rarely(record({ zxid, comparison }), record({ zxid })),
     NEWLEADER: record({ epoch }),
     LEARNER_JOINED: record({ from: server, voter: fc.boolean(), acceptedEpoch: epoch }),
     EPOCH_ACKED: record({
@@ -350,8 +359,8 @@ const all = [
         failing,
         isEstablished: fc.boolean(),
         quorum: pick("none", "with us", "without us"),
-        heard: fc.array(server, { maxLength: 2 }),
       }),
+      PAUSE_ENDED: record({ server, tookMs: pick(2400, 12_000) }),
       LEADER_CLAIMED: record({ leader: server }),
       CANDIDATE_FOUND: record({ vote }),
       WRITE_ENDED: record({ tookMs: pick(0, 1500) }),

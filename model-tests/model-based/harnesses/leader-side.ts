@@ -9,6 +9,7 @@ import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   type Epoch,
   MAX_COUNTER,
+  MAX_EPOCH,
   makeZxid,
   NO_ZXID,
   type ServerId,
@@ -262,18 +263,21 @@ export class LeaderSide {
   }
 
   /** Uses up the zxids of the epoch. */
-  #exhaust({ newEpoch }: PeerContext): string | null {
+  #exhaust({ newEpoch, standalone }: PeerContext): string | null {
     const broadcast = this.#isolated.server.member.primary?.broadcast;
     if (broadcast === undefined) return "the leader is not in the broadcast phase";
 
     // As after four billion writes.
-    const lastProposed = makeZxid(newEpoch, MAX_COUNTER - 1);
+    const lastProposed = makeZxid(standalone ? MAX_EPOCH : newEpoch, MAX_COUNTER - 1);
     broadcast.resume(
       { ackedUpTo: [], outstanding: [], lastProposed, lastCommitted: lastProposed },
       [],
     );
     this.#proposed = [];
-    return this.#request();
+    if (!standalone) return this.#request();
+
+    this.writeAlone();
+    return null;
   }
 
   #transferLeadership(): string | null {

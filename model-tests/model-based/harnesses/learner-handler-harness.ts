@@ -281,9 +281,7 @@ export class LearnerHandlerHarness extends RecordingHarness {
    */
   #plan(learnerZxid: Zxid): string {
     if (learnerZxid === LAST) return `packet DIFF ${LAST} `;
-    return learnerZxid > LAST
-      ? `packet TRUNC ${LAST} ${LAST.toString(16).padStart(16, "0")}`
-      : `packet SNAP ${LAST} `;
+    return learnerZxid > LAST ? `packet TRUNC ${LAST} ` : `packet SNAP ${LAST} `;
   }
 
   #sent(effect: ChartEffect): string[] {

@@ -5,9 +5,12 @@
  */
 
 import { createTxn } from "../../../harness/in-memory/storage-harness.ts";
+import type { Comparison } from "../../../spec/ensemble/histories.ts";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import { epochOf, makeZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { encodeSender } from "../../../src/common/protocol/lineage-text.ts";
 import { PacketType, SNAP_SIGNATURE } from "../../../src/common/protocol/quorum/quorum-packet.ts";
+import { COMMIT_MARK_FILE } from "../../../src/server/persistence/commit-mark.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { TreeSnapshotter } from "../../../src/server/tree/tree-snapshotter.ts";
 import { type IsolatedServer, packet } from "./isolated-server.ts";
@@ -37,6 +40,22 @@ export class LearnerSide {
     this.#isolated = isolated;
   }
 
+  /** Sends the packet with a lineage that has none of the server's committed txns. */
+  #sendAsStranger(type: "TRUNC" | "SNAP", zxid: Zxid, comparison: Comparison, socket: number) {
+    const period = { writer: "leader", first: makeZxid(1, 1), last: zxid, id: "stranger" } as const;
+    const data = encodeSender({
+      lineage: { periods: [period], lastChange: zxid, lastTxnId: null },
+      finding: "unknown",
+      isEstablished: comparison.isLeaderEstablished,
+      mayLag: false,
+    });
+
+    const isolated = this.#isolated;
+    isolated.act(() => isolated.server.storage.log.markCommitted(comparison.lastAcknowledged));
+    isolated.answer((effect) => "file" in effect && effect.file === COMMIT_MARK_FILE);
+    isolated.data(socket, packet(PacketType[type], zxid, data));
+  }
+
   /** Sends the leader's packet that causes the event. @returns why it cannot be sent, or null */
   send(event: PeerEvent, socket: number, context: PeerContext): string | null {
     const isolated = this.#isolated;
@@ -45,6 +64,10 @@ export class LearnerSide {
     }
     if (event.type === "SNAP" && epochOf(event.zxid) > context.newEpoch) {
       return "a leader has no txn of a later epoch";
+    }
+    if ((event.type === "TRUNC" || event.type === "SNAP") && event.comparison !== undefined) {
+      this.#sendAsStranger(event.type, event.zxid, event.comparison, socket);
+      return null;
     }
     if (
       (event.type === "TRUNC" || event.type === "SNAP") &&

@@ -67,7 +67,10 @@ function payloads(
   const needed = others.slice(0, Math.floor(variant.voters.length / 2));
 
   switch (type as PeerEvent["type"]) {
+    case "STANDALONE_REFUSED":
+      return variant.disk.voters ? [{ type, message: "it has other voters" } as EventObject] : [];
     case "RECOVERED":
+      if (variant.disk.voters) return [];
       if (acceptedEpoch === 0 && lastZxid === 0) return [recoveredFrom(variant.disk)];
       return [{ type, lastZxid, acceptedEpoch, currentEpoch } as EventObject];
     case "TREE_DIFFERS":
@@ -86,8 +89,9 @@ function payloads(
         : [];
     case "SNAPSHOT_RECEIVED":
     case "SNAPSHOT_TAKEN":
-    case "SNAP":
       return [{ type, zxid: snapshotOf(context) } as EventObject];
+    case "SNAP":
+      return withRefusals({ type, zxid: snapshotOf(context) } as EventObject, context, variant);
     case "SETTLED":
       return [{ type, lastZxid } as EventObject];
     case "LOG_APPENDED":
@@ -120,7 +124,7 @@ function payloads(
       return lastZxid === NO_ZXID ? [] : [{ type, zxid: lastZxid } as EventObject];
     case "TRUNC":
       return mayTruncate(context, variant)
-        ? [{ type, zxid: truncationOf(context) } as EventObject]
+        ? withRefusals({ type, zxid: truncationOf(context) } as EventObject, context, variant)
         : [];
     case "NEWLEADER":
       return [newEpoch, newEpoch + 1].map((epoch) => ({ type, epoch }) as EventObject);
@@ -150,6 +154,20 @@ function payloads(
     default:
       return [{ type }];
   }
+}
+
+/** A TRUNC or SNAP, and the same packet from leaders that have none of this server's txns. */
+function withRefusals(event: EventObject, context: PeerContext, { disk }: PeerVariant) {
+  // Only the first leader is tried, because later ones would repeat the same steps.
+  const { lastZxid, acceptedEpoch } = context;
+  const isFirstLeader = acceptedEpoch === disk.acceptedEpoch && lastZxid === lastZxidOf(disk);
+  if (!isFirstLeader || lastZxid <= 0) return [event];
+
+  const refused = [true, false].map((isLeaderEstablished) => ({
+    ...event,
+    comparison: { lastAcknowledged: lastZxid, lastCommon: 0, isLeaderEstablished },
+  }));
+  return [event, ...refused];
 }
 
 const joined = (from: ServerId, voter: boolean, acceptedEpoch: number): EventObject =>

@@ -20,6 +20,8 @@ export interface DiskContent {
   readonly currentEpoch: Epoch;
   /** A bit of the log is flipped. */
   readonly damaged?: true;
+  /** The voters that the files name. */
+  readonly voters?: readonly number[];
 }
 
 /** A new directory, as reported by RECOVERED. */
@@ -27,6 +29,8 @@ export const EMPTY: DiskContent = { txns: 0, acceptedEpoch: 0 as Epoch, currentE
 
 /** The disk of a server that has promised an epoch which it never synchronized with. */
 export const USED: DiskContent = { txns: 3, acceptedEpoch: 2 as Epoch, currentEpoch: 1 as Epoch };
+
+export const OF_A_MEMBER: DiskContent = { ...USED, voters: [1, 2, 3] };
 
 export const DAMAGED: DiskContent = { ...USED, damaged: true };
 
@@ -57,7 +61,13 @@ export function diskWith(content: DiskContent): FakeDisk {
   return disk.clone(LOSES_UNSYNCED);
 }
 
-function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent): FakeDisk {
+function writtenDisk({
+  txns,
+  acceptedEpoch,
+  currentEpoch,
+  damaged,
+  voters,
+}: DiskContent): FakeDisk {
   const harness = StorageHarness.fresh();
   for (let counter = 1; counter <= txns; counter++) {
     const { zxid, entry, txn } = createTxn(makeZxid(1, counter));
@@ -67,7 +77,11 @@ function writtenDisk({ txns, acceptedEpoch, currentEpoch, damaged }: DiskContent
   harness.storage.log.flush();
 
   harness.storage.epochs.writeEpoch("acceptedEpoch", acceptedEpoch);
-  harness.storage.epochs.writeEpoch("currentEpoch", currentEpoch);
+  harness.storage.epochs.writeEpoch(
+    "currentEpoch",
+    currentEpoch,
+    voters ? JSON.stringify([{ voters }]) : null,
+  );
   harness.settle();
 
   for (const name of damaged ? harness.logNames() : []) {

@@ -82,7 +82,10 @@ export class PeerHarness extends RecordingHarness {
   override payloadIsOpen(type: string): boolean {
     return [
       "RECOVERED",
+      "STANDALONE_REFUSED",
       "STORAGE_FAILED",
+      "TRUNC",
+      "SNAP",
       "SETTLED",
       "LOG_APPENDED",
       "LEADERSHIP_TRANSFERRED",
@@ -126,6 +129,7 @@ export class PeerHarness extends RecordingHarness {
           : "the failed operation belonged to a cancelled snapshot";
 
       case "RECOVERED":
+      case "STANDALONE_REFUSED":
       case "SETTLED":
       case "LOG_TRUNCATED":
         if (event.type === "LOG_TRUNCATED" && isolated.server.storage.health.damage !== null) {
@@ -161,7 +165,8 @@ export class PeerHarness extends RecordingHarness {
 
       case "TREE_DIFFERS":
       case "EPOCH_OVERTAKEN":
-        // model-tests/scenarios/repair.test.ts causes them with heartbeats.
+      case "DISK_UNUSABLE":
+        // The tests in model-tests/scenarios cause them with heartbeats.
         isolated.act(() => isolated.server.member.peer.send(event));
         return null;
 
@@ -182,6 +187,9 @@ export class PeerHarness extends RecordingHarness {
           socket: this.#leaderSocket,
           error: "refused",
         });
+
+      case "OUTVOTED":
+        return this.#outvote();
 
       case "LEADER_LOST":
         if (event.reason === OUTVOTED) return this.#outvote();
@@ -299,6 +307,8 @@ export class PeerHarness extends RecordingHarness {
         this.#leader.opened(0, context.lastZxid);
         return [];
 
+      case "history.keep":
+        return ["process exit 1 HISTORY_AT_STAKE"];
       case "server.exit":
         return [`process exit ${effect["code"]} ${this.#exitReason(effect["reason"] as string)}`];
       default:
@@ -463,10 +473,11 @@ export class PeerHarness extends RecordingHarness {
     const leader = voters[0] as ServerId;
     const vote = { ...initialVote, leader, zxid: 1 as Zxid, electionEpoch: round + 1 };
 
+    const hasEnded = () => this.#hasReceived("LEADER_LOST") || this.#hasReceived("OUTVOTED");
     for (const from of voters) {
-      if (!this.#hasReceived("LEADER_LOST")) this.#notify(from, vote, "LOOKING");
+      if (!hasEnded()) this.#notify(from, vote, "LOOKING");
     }
-    return this.#hasReceived("LEADER_LOST") ? null : "the other servers' votes do not arrive";
+    return hasEnded() ? null : "the other servers' votes do not arrive";
   }
 
   /** Tells the server that the txn of a reconfig to these voters was applied. */
@@ -558,7 +569,7 @@ export class PeerHarness extends RecordingHarness {
       case "socket.write":
         if (effect.socket === this.#leaderSocket) {
           for (const { type, zxid, data } of this.#fromServer.read(effect.bytes)) {
-            this.outputs.push(`leader ${packetName(type)} ${zxid} ${hexWithoutStamps(data)}`);
+            this.outputs.push(`leader ${packetName(type)} ${zxid} ${hexWithoutLineage(data)}`);
           }
         } else {
           this.#leader.received(effect.socket, effect.bytes);
@@ -594,9 +605,9 @@ export class PeerHarness extends RecordingHarness {
   }
 }
 
-/** The stamps in an introduction come from the tree, of which the chart knows nothing. */
-function hexWithoutStamps(data: Buffer | null): string {
-  const text = data?.toString("latin1").replace(/\n#history=ensemble \S+ \S+/, "") ?? "";
+/** The lineage in an introduction comes from the tree, of which the chart knows nothing. */
+function hexWithoutLineage(data: Buffer | null): string {
+  const text = data?.toString("latin1").replace(/\n#lineage=.*/, "") ?? "";
   return Buffer.from(text, "latin1").toString("hex");
 }
 

@@ -330,6 +330,8 @@ class LeaderSide {
       committedLog: this.#committedLog,
       lastProcessed: () => lastOf(this.history),
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor, pending),
+      mayKeepHistory: () => true,
+      senderData: () => null,
       openSnapshot: () => {
         packets.push({ type: "tree", tree: this.history });
         return { next: () => null, close: () => {} };

@@ -22,7 +22,7 @@ import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
+import { isStartTxn, MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Server } from "../../../src/server/server.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import {
@@ -120,7 +120,7 @@ export class Ledger {
   /** Judges a proposal that follows the version `previous`, and adds its version. */
   proposed(txn: Txn, previous: Version, proposer: Proposer): void {
     const { zxid, sessionId, cxid, type } = txn;
-    const hasNoRequest = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n;
+    const hasNoRequest = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n || isStartTxn(txn);
     const { calls, ...expectation } = hasNoRequest
       ? { ...this.#judgeLeaderTxn(txn, previous, proposer), calls: [] }
       : this.#judgeClientTxn(txn, previous, proposer);

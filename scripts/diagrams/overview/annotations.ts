@@ -132,12 +132,14 @@ function learner(role: "following" | "observing") {
       `${role}.synchronization.awaitingUpToDate`,
       `${role}.broadcast`,
     ],
-    givingUp: ["settling", "failed"],
+    givingUp: ["settling", "refusing", "failed"],
     described: ["settling"],
     effects: {
       "acceptedEpoch.write": "store acceptedEpoch",
       "currentEpoch.write": "store currentEpoch",
       "log.truncate": "cut the log",
+      "history.keep": "keep the files, and exit",
+      "leader.avoid": "vote for another leader",
       "snapshot.take": "store the snapshot",
       "history.log": "log the missing txns",
       "packet.send ACKEPOCH": "send ACKEPOCH with its last zxid",
@@ -147,8 +149,8 @@ function learner(role: "following" | "observing") {
     remarks: {
       "awaitingLeaderInfo LEADERINFO [else]": "(an older epoch)",
       "awaitingPlan DIFF": "(only txns are missing)",
-      "awaitingPlan TRUNC": "(it has txns that the leader lacks)",
-      "awaitingPlan SNAP": "(it is far behind)",
+      "awaitingPlan TRUNC [else]": "(it has txns that the leader lacks)",
+      "awaitingPlan SNAP [else]": "(it is far behind)",
       "receivingHistory PROPOSAL": "/ add it to the history",
       "receivingHistory COMMIT": "/ mark it as committed (both also in the states around)",
     },
@@ -312,6 +314,7 @@ const SUSPICION: Annotations = {
       "(failure detector: the leader is silent; check quorum: it hears no quorum; " +
       "or its disk has failed)",
     "leader NO_LEADER": "(the connection to the leader has closed)",
+    "leader PAUSE_ENDED [wasPauseOfLeader]": "/ next time, wait a little longer than that",
     "suspecting LEADER_WORKS": "(a false alarm)",
   },
 };
@@ -374,7 +377,7 @@ export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   session: SESSION,
   suspicion: SUSPICION,
   peer: {
-    givingUp: ["settling", "failed"],
+    givingUp: ["settling", "refusing", "failed"],
     checkedGuards: { quorumHasLogged: "/ commit the write" },
     remarks: { "voting LEADER_MISSED": "(only with readonlymode.enabled)" },
   },

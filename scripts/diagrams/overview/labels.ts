@@ -278,8 +278,8 @@ export class Labels {
     if (transition.trigger === "") return [];
 
     // The transition of a box is taken only if the active state inside has none for the event.
-    const isOverridden = statesIn(stateAt(this.#whole.root, source))
-      .slice(1)
+    const isOverridden = statesIn(this.#whole.root)
+      .filter(({ path }) => path !== source && isWithin(path, source))
       .some(
         ({ path, ignored }) =>
           ignored.includes(transition.trigger) ||

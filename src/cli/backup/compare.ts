@@ -1,8 +1,40 @@
-/** Finds the znodes that differ between two trees, for `zoetrope compare` and for restores. */
+/** Finds where two histories fork, and the znodes that differ between two trees. */
+import {
+  findingOf,
+  type Lineage,
+  lastCommon,
+  lastUpTo,
+  lastZxidOf,
+} from "../../../spec/ensemble/lineage.ts";
 import { type Acl, counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { txnIdOfEntry } from "../../common/protocol/lineage-text.ts";
+import { logsFrom } from "../../server/persistence/file-names.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
 import { CONFIG_PATH } from "../../server/tree/database.ts";
+import type { DataDirectory } from "./data-directory.ts";
+
+/**
+ * The last zxid that two histories have in common. As a leader does, this also looks up the last
+ * txn of `own` in the logs of `other`, which are in `directory`.
+ */
+export async function lastCommonIn(
+  own: Lineage,
+  other: Lineage,
+  directory: DataDirectory,
+): Promise<Zxid> {
+  const last = lastZxidOf(own);
+  let found = last === lastZxidOf(other) ? other.lastTxnId : null;
+
+  if (found === null && lastUpTo(other, last) === last) {
+    const logs = logsFrom(await directory.logs(), last).slice(0, 1);
+    await directory.walk(logs, ({ zxid, entry }) => {
+      if (zxid === last) found = txnIdOfEntry(entry);
+      return zxid < last;
+    });
+  }
+  return lastCommon(own, other, findingOf(own.lastTxnId, found));
+}
 
 /** A node that is not the same in both trees. */
 export interface Difference {

@@ -50,7 +50,7 @@ export async function writeNewDirectory({
 }
 
 /** Deletes all nodes except the subtree, its ancestors and the server's own nodes. */
-function keepOnly({ tree, edits }: Database, subtree: string): void {
+function keepOnly({ tree, edits, lineage }: Database, subtree: string): void {
   if (subtree === "/") return;
   if (tree.get(subtree) === undefined) {
     throw new Refusal(`The node ${subtree} did not exist at the moment that is to be restored.`);
@@ -64,4 +64,7 @@ function keepOnly({ tree, edits }: Database, subtree: string): void {
     // With zxid 0, the deletion leaves no trace in the parent.
     if (!isKept) edits.delete(path, 0);
   }
+
+  // This tree continues no history, so a server with the whole tree must not give that up for it.
+  lineage.adopt({ ...lineage.current, periods: [] });
 }

@@ -2,35 +2,26 @@
  * The work of `zoetrope salvage`: finds the best among the copies that the servers of an ensemble
  * have of its history, tells what the other copies have beyond it, and makes it the beginning of a
  * new history. The copies are compared as a leader compares its learners' histories with its own
- * (spec/ensemble/histories.ts), because equal zxids do not prove that they belong together.
+ * (spec/ensemble/lineage.ts), because equal zxids do not prove that they belong together.
  */
-import {
-  compareStamps,
-  type Finding,
-  type HistoryEnd,
-  isOnlyRestored,
-  lossBy,
-  mayTrustZxids,
-  relationOf,
-  type Stamp,
-} from "../../../spec/ensemble/histories.ts";
+import { isOnlyRestored, type Origin, originOf } from "../../../spec/ensemble/histories.ts";
 import { areForeign } from "../../../spec/ensemble/identity.ts";
+import {
+  isAlone,
+  type Lineage,
+  lastUpTo,
+  periodsAfter,
+  reuseZxids,
+} from "../../../spec/ensemble/lineage.ts";
 import { UNFINISHED_REPAIR } from "../../../spec/storage/recovery-setup.ts";
 import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import { originIn, votersIn } from "../../server/persistence/epoch-metadata.ts";
-import { logsFrom } from "../../server/persistence/file-names.ts";
-import {
-  findInTree,
-  originWithoutEpochFile,
-  readHistoryEnd,
-  stampOf,
-} from "../../server/persistence/history-end.ts";
 import { beginHistory, firstZxidAfter } from "../../server/persistence/new-history.ts";
 import { placed, setAside } from "../../server/persistence/set-aside.ts";
 import type { StorageConfig, StorageFailure } from "../../server/persistence/storage-facts.ts";
 import type { Database } from "../../server/tree/database.ts";
-import type { Lineage } from "../../server/tree/lineage.ts";
+import { lastCommonIn } from "./compare.ts";
 import { lastKnownIn, verdictOn } from "./damage.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { runJob } from "./disk-calls.ts";
@@ -43,9 +34,9 @@ export interface Copy {
   readonly directory: DataDirectory;
   /** Why a server does not start from these files alone; null if it does. */
   readonly failure: StorageFailure | null;
-  /** The part of the history that is whole. */
-  readonly end: HistoryEnd;
-  /** Where its epochs have ended, as far as the files tell. */
+  readonly origin: Origin;
+  /** The end and the lineage of the part of the history that is whole. */
+  readonly lastZxid: Zxid;
   readonly lineage: Lineage;
   /** The newest txn that the files mention, even if it lies behind damage. */
   readonly lastKnown: Zxid;
@@ -63,23 +54,17 @@ export async function examine(
   const { failure, reach, database, ensembleId } = await verdictOn(directory, config);
   const epochFiles = await directory.readEpochFiles();
 
-  const origin =
-    epochFiles.currentEpoch === null
-      ? originWithoutEpochFile(database.tree, reach)
-      : originIn(epochFiles.epochMetadata);
-
   if (reach < 0) database.clear();
-  const logs = reach < 0 ? [] : await directory.logs();
-  const end = await runJob(
-    readHistoryEnd(directory.disk, logs, database, { origin, lastZxid: reach }),
-  );
+  const lineage = database.lineage.current;
 
   return {
     where,
     directory,
     failure,
-    end,
-    lineage: database.lineage,
+    origin:
+      epochFiles.currentEpoch === null ? originOf(lineage) : originIn(epochFiles.epochMetadata),
+    lastZxid: reach,
+    lineage,
     lastKnown: await lastKnownIn(directory, reach),
     ensembleId: ensembleId ?? epochFiles.ensembleId,
     voters: votersIn(epochFiles.epochMetadata),
@@ -102,19 +87,19 @@ export interface SalvagePlan {
  */
 export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promise<SalvagePlan> {
   const best = chosen ?? furthestOf(copies);
-  if (best === undefined || best.end.lastZxid <= 0) {
-    const hasOthers = copies.some((copy) => isBeingRepaired(copy) && copy.end.lastZxid > 0);
+  if (best === undefined || best.lastZxid <= 0) {
+    const hasOthers = copies.some((copy) => isBeingRepaired(copy) && copy.lastZxid > 0);
     throw new Refusal(
       hasOthers
         ? CHOOSE_YOURSELF
         : "None of these directories has usable data to continue from. Restore a backup.",
     );
   }
-  const { database } = await best.directory.treeAt(best.end.lastZxid);
+  const { database } = await best.directory.treeAt(best.lastZxid);
 
   const losses: string[] = [];
   for (const copy of copies) {
-    const { isOtherHistory, loss } = await compare(copy, best, database);
+    const { isOtherHistory, loss } = await compare(copy, best);
     if (isOtherHistory && loss !== null && chosen === undefined) {
       throw new Refusal(
         `The files do not show that the history of ${copy.where} is a part of that of ` +
@@ -125,7 +110,7 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
     if (loss !== null) losses.push(loss);
   }
 
-  const isFurther = (copy: Copy) => isBeingRepaired(copy) && copy.end.lastZxid > best.end.lastZxid;
+  const isFurther = (copy: Copy) => isBeingRepaired(copy) && copy.lastZxid > best.lastZxid;
   if (chosen === undefined && copies.some(isFurther)) losses.push(CHOOSE_YOURSELF);
 
   // Clients may have seen txns that are lost, so the new history begins above all known zxids.
@@ -145,71 +130,44 @@ const CHOOSE_YOURSELF =
 
 function furthestOf(copies: readonly Copy[]): Copy | undefined {
   // The late epoch of a restored server says nothing about the age of its tree.
-  const reachOf = ({ end }: Copy): Zxid => (isOnlyRestored(end) ? end.changedUpTo : end.lastZxid);
+  const reachOf = ({ origin, lineage, lastZxid }: Copy): Zxid =>
+    isOnlyRestored(origin, lineage) ? lineage.lastChange : lastZxid;
 
   const eligible = copies.filter((copy) => !isBeingRepaired(copy));
   return eligible.sort((a, b) => reachOf(b) - reachOf(a))[0];
 }
 
-/** What is lost of one copy if the ensemble continues from the best one, whose tree is given. */
+/** What is lost of one copy if the ensemble continues from the best one. */
 async function compare(
   copy: Copy,
   best: Copy,
-  database: Database,
 ): Promise<{ readonly isOtherHistory: boolean; readonly loss: string | null }> {
-  const { where, end, lastKnown } = copy;
-  const lastShared = best.lineage.lastUpTo(Math.min(lastKnown, best.end.lastZxid) as Zxid);
+  const { where, lineage, lastZxid, lastKnown } = copy;
+  const common = await lastCommonIn(lineage, best.lineage, best.directory);
 
-  const findings = {
-    lastTxn: await find(end.lastTxn, best, database),
-    lastChange: await find(end.lastChange, best, database),
-  };
+  // Zab itself leaves txns behind that were never committed. Those make no other history.
+  const hasGoneOnAlone = [copy, best].some((one) =>
+    periodsAfter(one.lineage, common).some(isAlone),
+  );
+  const hasRunApart =
+    hasGoneOnAlone ||
+    areForeign(copy.ensembleId, best.ensembleId) ||
+    reuseZxids(lineage, best.lineage, common);
+  const isOtherHistory = hasRunApart && common < lastZxid;
 
-  // The zxids of one ensemble are enough to choose a copy. But only a txn that was found shows that
-  // nothing is lost: a copy that has run as an ensemble of one has the same id.
-  const relation = copy === best || end.lastZxid <= 0 ? "shared" : relationOf(findings, false);
-  const areOfOneEnsemble = !areForeign(copy.ensembleId, best.ensembleId);
-  const trustsZxids = mayTrustZxids([end.origin, best.end.origin], areOfOneEnsemble);
-  const isOtherHistory = relation !== "shared" && relationOf(findings, trustsZxids) !== "shared";
+  // Of the txns behind damage, only the zxids are known. Any of them may have been a change.
+  const isDamaged = lastKnown > lastZxid;
+  const trustsZxids = !hasRunApart && common >= lastZxid;
+  const kept = trustsZxids ? lastUpTo(best.lineage, lastKnown) : common;
+  const lostUpTo = isOtherHistory && !isDamaged ? lineage.lastChange : lastKnown;
+  if (kept >= lostUpTo) return { isOtherHistory, loss: null };
 
-  if (!isOtherHistory && lastShared < lastKnown) {
-    const range = `after ${formatZxid(lastShared)}, up to ${formatZxid(lastKnown)}`;
-    return { isOtherHistory, loss: `Lost: the transactions of ${where} ${range}.` };
-  }
-  if (relation === "shared") return { isOtherHistory, loss: null };
-
-  // Whatever lies behind damage may be a change too.
-  const changedUpTo = lastKnown > end.lastZxid ? lastKnown : end.changedUpTo;
-  const found = lossBy({
-    own: { ...end, changedUpTo },
-    committed: lastKnown,
-    relation,
-    lastShared,
-  });
-  if (found === null) return { isOtherHistory, loss: null };
-
-  const loss =
-    `${found.isCertain ? "Lost" : "Perhaps lost"}: the history of ${where}, ` +
-    `with changes of nodes up to ${formatZxid(found.upTo)}. ` +
-    `The files do not show that it is a part of the history of ${best.where}.`;
+  const range = `after ${formatZxid(kept)}, up to ${formatZxid(lostUpTo)}`;
+  const loss = isOtherHistory
+    ? `Lost: the changes of nodes of ${where} ${range}. ` +
+      `The files do not show that they are a part of the history of ${best.where}.`
+    : `Lost: the transactions of ${where} ${range}.`;
   return { isOtherHistory, loss };
-}
-
-/** Looks for the txn of a stamp in the tree and in the logs of the best copy. */
-async function find(stamp: Stamp | null, best: Copy, { tree }: Database): Promise<Finding> {
-  if (stamp === null) return "unknown";
-
-  const isInHistory =
-    stamp.zxid <= best.end.lastZxid && best.lineage.lastUpTo(stamp.zxid) === stamp.zxid;
-  if (!isInHistory) return "unknown";
-
-  let finding = findInTree(tree, stamp);
-  const logs = logsFrom(await best.directory.logs(), stamp.zxid).slice(0, 1);
-  await best.directory.walk(logs, ({ zxid, entry }) => {
-    if (zxid === stamp.zxid) finding = compareStamps(stamp, stampOf(zxid, entry));
-    return zxid < stamp.zxid;
-  });
-  return finding;
 }
 
 /**

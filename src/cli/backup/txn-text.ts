@@ -3,7 +3,7 @@ import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { errorName } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn, TxnBody } from "../../common/protocol/txn.ts";
-import { isSessionMove } from "../../common/protocol/txn.ts";
+import { isSessionMove, isStartTxn } from "../../common/protocol/txn.ts";
 
 /** What a txn did to one node. */
 export interface NodeChange {
@@ -29,6 +29,7 @@ function changesOf({ body }: Txn): readonly NodeChange[] {
 export function describeTxn(txn: Txn): string {
   const { body } = txn;
   if (body.type === OpCode.createSession) return `session begins, timeout ${body.timeOut} ms`;
+  if (isStartTxn(txn)) return "a standalone server begins to write";
   if (isSessionMove(txn)) return "session moves to a new connection";
   if (body.type === OpCode.error) return `failed with ${errorName(body.err)}`;
 

@@ -367,6 +367,7 @@ function causeStatedByLeader({ incarnation, end }: Term): Cause | null {
   if (type === "TREE_DIFFERS") return "tree differs";
   if (type === "EPOCH_OVERTAKEN") return "overtaken";
   if (type === "REPLACED") return "replaced";
+  if (type === "DISK_UNUSABLE") return "disk stalled";
   if (!isVoterAt(incarnation, end.atMs)) return "removed";
 
   // A leader that is stopped also transfers the leadership, just before its process ends.
@@ -376,6 +377,7 @@ function causeStatedByLeader({ incarnation, end }: Term): Cause | null {
     return isStopped ? "stopped" : "transferred";
   }
 
+  // Earlier versions logged this event for a failed disk too.
   if (type === "QUORUM_LOST" && findSuspicion(incarnation, "disk", end.atMs) !== undefined) {
     return "disk stalled";
   }

@@ -406,3 +406,17 @@ export const MOVE_CXID = -16;
 export function isSessionMove({ cxid, body }: Txn): boolean {
   return cxid === MOVE_CXID && body.type === OpCode.error && body.err === ErrorCode.SESSIONMOVED;
 }
+
+// ---- start txns
+
+/**
+ * The cxid that marks a *start txn*, the first txn of a standalone server after its start. It has a
+ * random session id, so it tells this server's further txns from those of a copy of its files
+ * (spec/ensemble/lineage.ts). Like a move, it is an error txn that changes nothing.
+ */
+export const START_CXID = -17;
+
+export function isStartTxn({ cxid, body }: Txn): boolean {
+  // A client may give its request any number, but no request of a client fails in this way.
+  return cxid === START_CXID && body.type === OpCode.error && body.err === ErrorCode.OK;
+}

@@ -18,7 +18,6 @@ import { makePrivate } from "../../cli/backup/commands/places.ts";
 import { connect } from "../../client/index.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
-import { EPOCH_ENDS_FILE } from "../../server/persistence/epoch-ends.ts";
 import { startServer } from "../start-server.ts";
 import { diskDirs } from "./disk.ts";
 import { replaceFile } from "./files.ts";
@@ -148,7 +147,7 @@ describe.skipIf(lack !== null)(`a failed sync${unlessLacking}`, () => {
 
 describe.skipIf(lack !== null)(`nothing is unsynced${unlessLacking}`, () => {
   /** A server needs none of these after a power failure, or has not promised anything by them. */
-  const DISPENSABLE = ["zoetrope.lock", COMMIT_MARK_FILE, COMMIT_MARK_COPY, EPOCH_ENDS_FILE];
+  const DISPENSABLE = ["zoetrope.lock", COMMIT_MARK_FILE, COMMIT_MARK_COPY];
   const isNeeded = (change: string) => !DISPENSABLE.some((name) => change.endsWith(name));
 
   /** Starts the only member of an ensemble, which has epoch files and a configuration too. */

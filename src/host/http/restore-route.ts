@@ -3,6 +3,7 @@
  * snapshot, which replaces the tree of a standalone server.
  */
 import type { IncomingMessage } from "node:http";
+import { lastZxidOf } from "../../../spec/ensemble/lineage.ts";
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { OperatingError } from "../../common/errors.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
@@ -102,10 +103,10 @@ async function readTree(request: IncomingMessage, config: ServerConfig): Promise
   const parser = new SnapshotParser(database);
   for await (const chunk of withoutGzip(request)) parser.push(chunk);
 
-  // A snapshot is written while txns are applied, so its nodes may be newer than its zxid.
-  database.lastProcessedZxid = Math.max(
-    parser.end()?.zxid ?? 0,
-    newestChange(database.tree),
-  ) as Zxid;
+  // The stream does not name its zxid, but a lineage in it does. A snapshot is written while txns
+  // are applied, so its nodes may be newer than that. It then counts as one without a lineage.
+  const lastOfLineage = lastZxidOf(database.lineage.current);
+  const newest = Math.max(parser.end()?.zxid ?? 0, newestChange(database.tree), lastOfLineage);
+  database.loadedAt(newest as Zxid);
   return database;
 }

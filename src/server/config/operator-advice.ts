@@ -3,7 +3,8 @@
  * is at stake, and names one command with the real paths of this server. `check-migration` gives
  * the same advice. `npm run check -- operators` types these commands and checks what they cost.
  */
-import { isWholeEnsemble, type Loss, type Origin } from "../../../spec/ensemble/histories.ts";
+import { type Comparison, isWholeEnsemble } from "../../../spec/ensemble/histories.ts";
+import type { Period, Writer } from "../../../spec/ensemble/lineage.ts";
 import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { REPAIR_METADATA, votersIn } from "../persistence/epoch-metadata.ts";
@@ -108,25 +109,39 @@ function adviceForDamage(
   );
 }
 
-/** Why a learner keeps its history instead of taking its leader's. */
-export function explainLoss(loss: Loss, origin: Origin, paths: ServerPaths): string {
-  const changes = `${changesIn(loss)} up to ${formatZxid(loss.upTo)}`;
-  const finding = loss.isCertain
+/**
+ * Why a learner keeps its history instead of taking its leader's.
+ * @param periods those of the learner that the leader lacks, in whole or in part
+ */
+export function explainLoss(
+  { lastCommon, lastAcknowledged, isCertain }: Comparison,
+  periods: readonly Period[],
+  paths: ServerPaths,
+): string {
+  const after = lastCommon > 0 ? `after ${formatZxid(lastCommon)} and ` : "";
+  const changes = `changes of nodes ${after}up to ${formatZxid(lastAcknowledged)}`;
+  const finding = isCertain
     ? `This server has ${changes}, which the leader lacks.`
-    : `This server has ${changes}, and the leader cannot check whether it has them too.`;
+    : `This server has ${changes}, and the files do not show whether the leader has them too.`;
 
-  const cause = {
-    ensemble: "Other servers must have come back with empty, older or foreign files.",
-    standalone: "It has acknowledged them as a standalone server, or as an ensemble of one.",
-    restored: "It has been restored, and the ensemble was founded without it.",
-  }[origin];
+  const isWrittenBy = (writer: Writer) => periods.some((period) => period.writer === writer);
+  let cause =
+    "Other servers have come back with empty, older or foreign files, or a part of the ensemble " +
+    "has run without the rest.";
+  if (isWrittenBy("standalone")) cause = "It has acknowledged them as a standalone server.";
+  if (periods.at(-1)?.writer === "restore") {
+    cause = "It has been restored, and the ensemble was founded without it.";
+  }
 
   return `${finding} ${cause} ${lastCopyAdvice(paths)}`;
 }
 
 /** For a server that does not follow the winner of an election, who has no quorum yet. */
-export function explainRefusedLeader(leader: ServerId, { upTo, isCertain }: Loss): string {
-  const changes = `this server's changes of nodes (up to ${formatZxid(upTo)})`;
+export function explainRefusedLeader(
+  leader: ServerId,
+  { lastAcknowledged, isCertain }: Comparison,
+): string {
+  const changes = `this server's changes of nodes (up to ${formatZxid(lastAcknowledged)})`;
   const reaction = "This server keeps its data and votes for another leader.";
   const seeGuide =
     'follow "This server has writes that the others lack" in docs/guide/troubleshoot.md.';
@@ -158,10 +173,6 @@ export function explainForgottenTxns(kept: Zxid, committed: Zxid, paths: ServerP
     `and keep the files damaged-* in ${paths.dataDir}/version-2 and with the logs. Then follow ` +
     '"Committed transactions are lost" in docs/guide/troubleshoot.md.'
   );
-}
-
-function changesIn({ after }: { readonly after: Zxid | null }): string {
-  return after === null ? "changes of nodes" : `changes of nodes after ${formatZxid(after)} and`;
 }
 
 /** For a server whose data may be the only copy, or may not be needed. Only its operator knows. */

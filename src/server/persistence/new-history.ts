@@ -9,11 +9,14 @@
  * however late its epoch is (spec/ensemble/histories.ts).
  */
 import { epochOf, MAX_EPOCH, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
+import { required } from "../../common/assert.ts";
 import type { Environment } from "../../common/io/environment.ts";
+import { OPEN_ACL_KEY } from "../tree/acl/acl-cache.ts";
+import { nodesBelow } from "../tree/data-tree.ts";
 import type { Database } from "../tree/database.ts";
+import { crc32 } from "../tree/store/crc32.ts";
 import type { DiskClient } from "./disk-client.ts";
 import { EpochFiles } from "./epoch-files.ts";
-import { lastChangeIn, stampRestore } from "./history-end.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
 import { type Job, remove } from "./job.ts";
 import { writeSnapshot } from "./snapshot/snapshot-writer.ts";
@@ -76,7 +79,6 @@ export function removeEphemerals(database: Database, zxid: Zxid): void {
 export function* beginHistory(options: NewHistoryOptions): Job {
   const { disk, database, zxid, ensembleId = null, environment } = options;
   const epochs = new EpochFiles(disk);
-  const lastChange = lastChangeIn(database.tree);
 
   // No session continues: its client would rely on locks, watches and values of a history that no
   // longer exists.
@@ -86,7 +88,13 @@ export function* beginHistory(options: NewHistoryOptions): Job {
   // The members of the new ensemble come from its own configuration.
   database.setConfigText("", 0 as Zxid, 0);
   database.lastProcessedZxid = zxid;
-  stampRestore(database, zxid, lastChange);
+
+  // Each server is restored at another moment, so only the tree can show that they belong together.
+  // A salvage writes one database to several directories, so it may have this period already.
+  const { periods, lastChange } = database.lineage.current;
+  const earlier = periods.filter(({ last }) => last < zxid);
+  const restore = { writer: "restore", first: zxid, last: zxid, id: checksumOf(database) } as const;
+  database.lineage.adopt({ periods: [...earlier, restore], lastChange, lastTxnId: null });
 
   // The epoch files go first. If the process dies before the snapshot, the old history only counts
   // as a restored one, and cannot win an election with the new epoch.
@@ -96,4 +104,19 @@ export function* beginHistory(options: NewHistoryOptions): Job {
 
   // The old id must not stay. If the snapshot has a new one, the server stores that at its start.
   yield* remove(disk, "snap", IDENTITY_FILE);
+}
+
+/** The tree's digest, and what that leaves out: the ACLs, and the nodes below /zookeeper. */
+function checksumOf({ tree, store, digest }: Database): string {
+  let sum = required(digest, "A tree that is restored has a digest.").lo >>> 0;
+
+  for (const node of nodesBelow(tree, tree.root)) {
+    const isSystem = store.isSystem(node);
+    if (!isSystem && tree.aclKey(node) === OPEN_ACL_KEY) continue;
+
+    const content = [tree.path(node), tree.acl(node), isSystem ? tree.data(node) : null];
+    const bytes = Buffer.from(JSON.stringify(content));
+    sum = (sum + crc32(bytes, 0, bytes.length, 0)) >>> 0;
+  }
+  return sum.toString(16);
 }

@@ -9,7 +9,7 @@
  * - The "commit mark" is a file with a zxid that the log is known to have reached.
  * - Damaged files are "set aside": they are renamed, so that only an operator deletes them.
  */
-import { type HistoryEnd, hasNothingToKeep } from "../../../spec/ensemble/histories.ts";
+import { hasNothingToKeep, originOf } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type {
@@ -23,7 +23,9 @@ import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
+import { decodeTxn } from "../../common/protocol/txn.ts";
 import type { Database } from "../tree/database.ts";
+import { changesNodes } from "../tree/lineage.ts";
 import {
   COMMIT_MARK_COPY,
   COMMIT_MARK_FILE,
@@ -31,7 +33,6 @@ import {
   readMarkCopy,
 } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { EPOCH_ENDS_FILE, readEpochEnds } from "./epoch-ends.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import {
@@ -43,7 +44,6 @@ import {
   snapshotName,
   snapshotsOf,
 } from "./file-names.ts";
-import { originWithoutEpochFile, readHistoryEnd } from "./history-end.ts";
 import { IDENTITY_FILE } from "./identity-file.ts";
 import {
   DamageError,
@@ -107,9 +107,6 @@ interface RecoveryFindings {
   /** null unless only committed txns were to be applied. */
   readonly commits: KnownCommits | null;
 
-  /** null unless a member has a standalone or a restored history, or `examinesHistory` is set. */
-  readonly ownHistory: HistoryEnd | null;
-
   /** The last txn that a damaged history is known to have had committed; otherwise NO_ZXID. */
   readonly hadCommitted: Zxid;
 
@@ -133,9 +130,6 @@ export interface RecoveryOptions {
 
   /** Called for each txn of the log that is applied to the database. */
   readonly replayed: ReplayedTxn;
-
-  /** Whether to find out how the history ends even if it is an ensemble's. */
-  readonly examinesHistory: boolean;
 
   /** Waits until no write is under way. */
   readonly settle: () => Job;
@@ -179,8 +173,6 @@ export class Recovery {
 
   /** The txn that the commit mark says these files must reach; NO_ZXID if it says nothing. */
   #mustReach = NO_ZXID;
-
-  #ownHistory: HistoryEnd | null = null;
 
   /** The digest section of the loaded snapshot. */
   #digest: SnapshotDigest | null = null;
@@ -381,13 +373,6 @@ export class Recovery {
     this.#snapshot = { name: file.name, ensembleId: verdict.ensembleId ?? null };
     this.#digest = digest;
 
-    // The replay shows only where the epochs after the snapshot have ended. As a leader, this
-    // server needs the earlier ends too, to tell a learner which of its txns the ensemble lacks.
-    if (this.#snapFileNames.has(EPOCH_ENDS_FILE)) {
-      const epochEnds = yield* readEpochEnds(disk, this.#snapshots);
-      if (epochEnds !== null) database.lineage.inherit(epochEnds, file.zxid);
-    }
-
     return { type: "SNAPSHOT_LOADED" };
   }
 
@@ -509,8 +494,8 @@ export class Recovery {
     if (isDamaged) yield* mark.sync();
 
     const isReadable = !isDamaged && current.unreadable === null;
-    if (isReadable) yield* this.#readOwnHistory();
-    const isEmpty = this.#ownHistory !== null && hasNothingToKeep(this.#ownHistory);
+    if (isReadable) this.#recordOrigin();
+    const isEmpty = isReadable && this.#hasNothingToKeep();
 
     return {
       type: "EPOCHS_READ",
@@ -525,22 +510,24 @@ export class Recovery {
     };
   }
 
-  /** Finds out how the history ends, if no ensemble has accepted it yet. */
-  *#readOwnHistory(): Job {
-    const { disk, database, examinesHistory } = this.#options;
-    const { lastZxid } = this.#chart.context;
+  /**
+   * A standalone server has no epoch files, and a copy may lack them. The metadata must remember
+   * such an origin, because the file will no longer be missing.
+   */
+  #recordOrigin(): void {
+    if (this.#snapFileNames.has("currentEpoch")) return;
 
-    // A standalone server has no epoch files, and a copy may lack them. The metadata must remember
-    // such an origin, because the file will no longer be missing.
-    if (!this.#snapFileNames.has("currentEpoch")) {
-      const found = originWithoutEpochFile(database.tree, lastZxid);
-      if (found !== "ensemble") this.#epochMetadata = found;
-    }
+    const origin = originOf(this.#options.database.lineage.current);
+    if (origin !== "ensemble") this.#epochMetadata = origin;
+  }
 
-    const origin = originIn(this.#epochMetadata);
-    if ((origin === "ensemble" && !examinesHistory) || lastZxid <= 0) return;
-
-    this.#ownHistory = yield* readHistoryEnd(disk, this.#logs, database, { origin, lastZxid });
+  #hasNothingToKeep(): boolean {
+    const lineage = this.#options.database.lineage.current;
+    const unapplied = this.#commits?.beyond ?? [];
+    return (
+      hasNothingToKeep(originIn(this.#epochMetadata), lineage) &&
+      !unapplied.some(({ entry }) => changesNodes(decodeTxn(entry).body))
+    );
   }
 
   /** Reads acceptedEpoch and its copy. One of them is enough. */
@@ -645,7 +632,6 @@ export class Recovery {
 
     mark.forget();
     yield* setAside(disk, this.#historyFiles, prefix);
-    this.#ownHistory = null;
     this.#commits = null;
     this.#epochMetadata = null;
 
@@ -728,7 +714,6 @@ export class Recovery {
     recovered(result, {
       epochMetadata: this.#epochMetadata,
       commits: hasHistory && config.epochFiles ? this.#commits : null,
-      ownHistory: hasHistory ? this.#ownHistory : null,
       hadCommitted,
       snapshot: this.#snapshot,
       logs: this.#logs,

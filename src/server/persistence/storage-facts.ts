@@ -5,7 +5,6 @@
  * A fact says that something has become durable, or has failed. The server must not acknowledge a
  * txn or an epoch before the storage has reported the fact for it.
  */
-import type { HistoryEnd } from "../../../spec/ensemble/histories.ts";
 import type { StorageFailure } from "../../../spec/storage/recovery-setup.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Effects } from "../../common/io/inputs-and-effects.ts";
@@ -52,8 +51,6 @@ export type StorageFact =
       readonly epochMetadata?: string;
       /** Only with `appliesOnlyCommitted`: which txns of the log are not in the database. */
       readonly commits?: KnownCommits;
-      /** For a member with a standalone or a restored history, and after `examineHistory`. */
-      readonly ownHistory?: HistoryEnd;
       /** With `damaged`: the last txn that the lost history is known to have had committed. */
       readonly hadCommitted?: Zxid;
     }

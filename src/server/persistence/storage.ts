@@ -130,9 +130,6 @@ export class Storage {
   /** Cleared when a repair has set the remaining files aside. */
   #lostLog: LostLog | undefined;
 
-  /** Whether the next recovery is to find out exactly how the history ends. */
-  #examinesHistory = false;
-
   #cancelPurge = (): void => {};
 
   constructor(options: StorageOptions) {
@@ -192,14 +189,6 @@ export class Storage {
    */
   recover(): void {
     this.#chart.send({ type: "RECOVER", truncateTo: null, setsAside: false });
-  }
-
-  /**
-   * Makes the next recovery look for the last change of a node in older logs too, and report it as
-   * `ownHistory`. That takes time, so it is otherwise done only if no ensemble has the history.
-   */
-  examineHistory(): void {
-    this.#examinesHistory = true;
   }
 
   /**
@@ -346,7 +335,7 @@ export class Storage {
 
     const recovered: RecoveryOptions["recovered"] = (result, found) => {
       const { lastZxid, currentEpoch, acceptedEpoch, damage } = result;
-      const { epochMetadata, commits, ownHistory, hadCommitted, snapshot, logs } = found;
+      const { epochMetadata, commits, hadCommitted, snapshot, logs } = found;
       counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
       counters?.recoveredTxns.add(replayedTxns);
       if (setsAside) this.#filesSetAside();
@@ -368,7 +357,6 @@ export class Storage {
         ...(damage === null ? {} : { damaged: true }),
         ...(epochMetadata === null ? {} : { epochMetadata }),
         ...(commits === null ? {} : { commits }),
-        ...(ownHistory === null ? {} : { ownHistory }),
         ...(hadCommitted === NO_ZXID ? {} : { hadCommitted }),
       });
     };
@@ -384,7 +372,6 @@ export class Storage {
         epochs: this.#epochFiles,
         mark: this.#mark,
         replayed: countReplayed,
-        examinesHistory: this.#examinesHistory,
         settle: () => this.#settle(),
         recovered,
         failed: (failure) => this.#fail(failure),
@@ -397,7 +384,6 @@ export class Storage {
         damage: this.#chart.damage ?? this.#lostLog?.damage ?? null,
       },
     );
-    this.#examinesHistory = false;
     recovery.start();
   }
 

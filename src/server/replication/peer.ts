@@ -8,17 +8,10 @@
  * with its own `LeaderServices`.
  */
 
-import {
-  committedWithoutMark,
-  compareStamps,
-  lastSharedBy,
-  lossBy,
-} from "../../../spec/ensemble/histories.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import {
-  counterOf,
   type Epoch,
   formatZxid,
   type LearnerKind,
@@ -43,6 +36,7 @@ import type { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { ReconfigurablePeer } from "./membership/live-reconfiguration.ts";
 import type { PeerChart, PeerFunctions } from "./services/peer-chart.ts";
+import type { RoleHistory } from "./services/role-services.ts";
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 
@@ -161,7 +155,7 @@ export class Peer implements ReconfigurablePeer {
   outvoted(): void {
     const { chart, roles } = this;
     if (roles.leader !== null) {
-      chart.send({ type: "QUORUM_LOST" });
+      chart.send({ type: "OUTVOTED" });
     } else {
       chart.send({
         type: "LEADER_LOST",
@@ -305,6 +299,13 @@ export class Peer implements ReconfigurablePeer {
         return this.#connectToLeader(effect.leader);
       case "packet.send":
         return this.#sendToLeader(effect);
+      case "leader.avoid":
+        return historyOf(services).avoid(effect.leader, effect.comparison);
+      case "history.keep":
+        return services.exit(
+          1,
+          `HISTORY_AT_STAKE: ${historyOf(services).explainLoss(effect.comparison)}`,
+        );
       case "log.truncate":
         return this.#truncate(effect.zxid);
       case "snapshot.receive":
@@ -370,7 +371,7 @@ export class Peer implements ReconfigurablePeer {
 
     const refusal = services.history?.recovered(recovered) ?? null;
     if (refusal !== null) {
-      chart.send({ type: "STORAGE_FAILED", code: "OTHER_ENSEMBLE", message: refusal });
+      chart.send({ type: "STANDALONE_REFUSED", message: refusal });
       return;
     }
 
@@ -390,25 +391,9 @@ export class Peer implements ReconfigurablePeer {
         `the leader asked this server to truncate its log to ${formatZxid(truncatedTo)}, but ` +
           `the log does not contain that transaction and now ends at ${formatZxid(lastZxid)}`,
       );
-    } else if (this.#endsWithOtherTxn()) {
-      // The next attempt names this txn, and the leader then sends its tree.
-      this.leaveLeader(
-        "the leader and this server have different transactions with the " +
-          `zxid ${formatZxid(lastZxid)}`,
-      );
     } else {
       chart.send({ type: "LOG_TRUNCATED", lastZxid, currentEpoch });
     }
-  }
-
-  /**
-   * Whether the truncated log ends with the leader's zxid, but not with its txn. A copy that was
-   * made an ensemble of its own has used the same epochs as the original.
-   */
-  #endsWithOtherTxn(): boolean {
-    const leaders = this.roles.learner?.connection.verdict.comparison?.lastKept;
-    const own = leaders && this.services.history?.stampAt(leaders.zxid);
-    return !!own && compareStamps(leaders, own) === "other";
   }
 
   // --- between two roles
@@ -592,8 +577,8 @@ export class Peer implements ReconfigurablePeer {
       case "OBSERVERINFO": {
         const configVersion = 0;
         const identity = this.services.identity?.stored;
-        const end = this.services.history?.end;
-        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity, end);
+        const lineage = this.services.history?.lineage;
+        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity, lineage);
         return;
       }
 
@@ -611,10 +596,8 @@ export class Peer implements ReconfigurablePeer {
   #truncate(zxid: Zxid): void {
     const { logger, state, clients, storage } = this.services;
 
-    // The new tree may not contain what clients have read, or the nodes that they watch. The tree
-    // is loaded again after a refusal too.
+    // The new tree may not contain what clients have read, or the nodes that they watch.
     clients.close();
-    if (this.#refusesToReplaceHistory(zxid)) return;
 
     logger({
       level: "warn",
@@ -634,7 +617,6 @@ export class Peer implements ReconfigurablePeer {
 
     // It is unknown which of the clients' writes are in the snapshot, so they cannot be answered.
     clients.close();
-    if (this.#refusesToReplaceHistory(zxid)) return;
 
     // The recent txns do not lead to the new tree, so a DIFF made of them would have a gap.
     state.committedLog.clear();
@@ -648,59 +630,12 @@ export class Peer implements ReconfigurablePeer {
    */
   #storeSnapshot(zxid: Zxid): void {
     const { services } = this;
-    const { epochEnds, comparison } = learnerOf(this.roles).connection.verdict;
-    services.state.received(zxid, epochEnds);
+    const isOtherHistory = learnerOf(this.roles).comparison?.isOtherHistory ?? false;
+    services.state.received(zxid);
     services.treeReplaced();
 
-    const hasWrittenAlone = (services.history?.end.origin ?? "ensemble") !== "ensemble";
-    const isOtherHistory = comparison === null ? hasWrittenAlone : comparison.relation !== "shared";
     services.history?.accepted();
     services.storage.snapshots.storeReceivedTree({ isOtherHistory });
-  }
-
-  /**
-   * Ends the role if a TRUNC or SNAP with this zxid would destroy acknowledged changes of nodes.
-   * @returns whether the role has ended
-   */
-  #refusesToReplaceHistory(zxid: Zxid): boolean {
-    const { chart, roles } = this;
-    const { history, log } = this.services;
-    if (history === null) return false;
-
-    const { lastShared, comparison } = learnerOf(roles).connection.verdict;
-    const isLeaderEstablished = comparison?.isEstablished ?? true;
-    const committed = log.lacksMark
-      ? committedWithoutMark(history.end.lastZxid, { isLeaderEstablished })
-      : log.committed;
-
-    const order = { zxid, epoch: chart.context.newEpoch, isObserver: chart.matches("observing") };
-    const kept = lastShared ?? lastSharedBy(order, committed);
-    const relation = comparison?.relation ?? null;
-    const loss = lossBy({ own: history.end, committed, relation, lastShared: kept });
-
-    // Something is wrong, and this server may not know exactly what is at stake. Then it reads its
-    // disk again, and names its last change in the next attempt.
-    const dropsCommitted = kept < committed && counterOf(committed) > 0;
-    if ((loss !== null || dropsCommitted) && history.examineIfInDoubt()) {
-      this.leaveLeader(
-        "the leader wants to replace data of this server, which first reads its files again " +
-          "to see whether committed writes would be lost",
-      );
-      return true;
-    }
-    if (loss === null) return false;
-
-    // A leader without a quorum may be the one whose files are wrong. The other servers may still
-    // elect a better one, so this server must not stop.
-    const { leader } = chart.context;
-    if (!isLeaderEstablished && leader !== null) {
-      history.avoid(leader, loss);
-      this.leaveLeader("the leader has not shown that it has all the writes of this server");
-    } else {
-      const message = history.explainLoss(loss);
-      chart.send({ type: "STORAGE_FAILED", code: "HISTORY_AT_STAKE", message });
-    }
-    return true;
   }
 
   /** UPTODATE: a quorum has the leader's epoch and history. */
@@ -763,7 +698,7 @@ export class Peer implements ReconfigurablePeer {
       mode: "standalone",
       voters: () => [],
       ping: () => {},
-      exhausted: () => this.chart.send(NO_ZXID_LEFT),
+      exhausted: () => this.chart.send({ type: "COUNTER_EXHAUSTED" }),
     });
     this.roles.standalone = primary;
 
@@ -777,20 +712,15 @@ export class Peer implements ReconfigurablePeer {
   }
 }
 
-/** No server lives long enough to use up all zxids, so the cause is in its files. */
-const NO_ZXID_LEFT = {
-  type: "STORAGE_FAILED",
-  code: "EOVERFLOW",
-  message:
-    "the data files end at the highest possible zxid, so this server cannot write. Copy the " +
-    "znodes to a new server with: zoetrope restore DATA_DIR --into HOST:PORT",
-} as const;
-
 /** The role that the peer chart has opened; the others are null. */
 export interface Roles {
   standalone: Primary | null;
   leader: LeaderRole | null;
   learner: LearnerRole | null;
+}
+
+function historyOf({ history }: LeaderServices): RoleHistory {
+  return required(history, "Only a server that compares histories refuses a leader.");
 }
 
 function standaloneOf({ standalone }: Roles): Primary {

@@ -29,8 +29,9 @@ import { AclCache, OPEN_ACL, OPEN_ACL_KEY } from "./acl/acl-cache.ts";
 import { ApplyResult, DigestHistory, type ZxidDigest } from "./apply-result.ts";
 import { DataTree } from "./data-tree.ts";
 import { DIGEST_VERSION, TreeDigest } from "./digest.ts";
+import { DigestAgreement } from "./digest-agreement.ts";
 import { CONTAINER_OWNER, isValidTtl, ttlOwner } from "./ephemeral-owner.ts";
-import { Lineage } from "./lineage.ts";
+import { LineageRecorder } from "./lineage.ts";
 import { OwnedNodes } from "./owned-nodes.ts";
 import { Quotas } from "./quota.ts";
 import { NO_NODE, ROOT, type Znode } from "./store/znode-records.ts";
@@ -99,10 +100,11 @@ export class Database {
   /** null if digests are disabled. */
   readonly #digest: TreeDigest | null;
 
-  /**
-   * Where the epochs of this history ended, and at which txns the digest agreed with the leader's.
-   */
-  lineage = new Lineage();
+  /** Who wrote the txns that led to this tree. */
+  lineage = new LineageRecorder();
+
+  /** At which txns the digest agreed with the leader's. */
+  agreement = new DigestAgreement();
 
   readonly #history = new DigestHistory();
 
@@ -139,11 +141,6 @@ export class Database {
     }
     this.acls.forgetUnused();
 
-    // Zxids within an epoch are consecutive, so a jump shows where the previous epoch ended.
-    if (txn.zxid > this.lastProcessedZxid + 1) {
-      this.lineage.recordEpochStart(this.lastProcessedZxid, txn.zxid);
-    }
-
     // Updated only after the whole txn, so that a snapshot that starts here contains all of a multi
     // or nothing of it.
     if (txn.zxid > this.lastProcessedZxid) {
@@ -158,9 +155,9 @@ export class Database {
     if (digest === null || txn.digest === null) return result;
 
     if (this.agreesWith(txn.digest)) {
-      this.lineage.recordAgreement(txn.zxid);
+      this.agreement.recordAgreement(txn.zxid);
     } else {
-      this.lineage.recordDifference(txn.zxid, this.exact ? digest : null);
+      this.agreement.recordDifference(txn.zxid, this.exact ? digest : null);
     }
     return result;
   }
@@ -333,7 +330,8 @@ export class Database {
 
     this.#digest?.clear();
     this.#history.clear();
-    this.lineage = new Lineage();
+    this.lineage = new LineageRecorder();
+    this.agreement = new DigestAgreement();
     this.operations = 0;
 
     this.sessions.clear();
@@ -349,7 +347,7 @@ export class Database {
   /** Says that the tree, which was just loaded, is that of the snapshot with this zxid. */
   loadedAt(zxid: Zxid): void {
     this.lastProcessedZxid = zxid;
-    this.lineage.recordSnapshot(zxid);
+    this.lineage.loadedAt(zxid, this.tree);
   }
 
   /** Applies the body of a txn, or one sub-txn of a multi, and overwrites `result`. */

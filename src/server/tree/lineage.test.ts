@@ -1,113 +1,170 @@
 /**
- * Servers apply txns, lag, lead and copy each other in any order, while the tree of one of them
- * goes wrong.
+ * Copies of one history go on in any way, and are stored in snapshots. Their lineages must show
+ * exactly where they fork.
  */
+import fc from "fast-check";
 import { expect, test } from "vitest";
-import { divergenceOf } from "../../../spec/suspicion/divergence.ts";
-import { epochOf, makeZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
-import { Random } from "../../testing/random.ts";
-import { Lineage } from "./lineage.ts";
+import { Txns } from "../../../harness/fixtures/tree-txns.ts";
+import { lastCommon, MAX_PERIODS } from "../../../spec/ensemble/lineage.ts";
+import { epochOf, makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { START_CXID, type Txn } from "../../common/protocol/txn.ts";
+import { Database } from "./database.ts";
+import { TreeLoader } from "./tree-loader.ts";
+import { TreeSnapshotter } from "./tree-snapshotter.ts";
 
-const RIGHT = 0;
+function snapshotOf(database: Database): Buffer {
+  const snapshotter = new TreeSnapshotter(database);
+  const slices: Buffer[] = [];
+  while (!snapshotter.ended) slices.push(snapshotter.next(100)!);
+  return Buffer.concat(slices);
+}
 
-class Ensemble {
-  /** `tree` stands for the difference from the right one. `applied` counts txns. */
-  readonly servers = [1, 2, 3].map((id) => ({
-    id: id as ServerId,
-    tree: RIGHT,
-    applied: 0,
-    lineage: new Lineage(),
-  }));
-  readonly #txns: { readonly zxid: Zxid; readonly digest: number }[] = [];
-  #leader = this.servers[0]!;
-  #zxid = makeZxid(1, 0);
+function load(snapshot: Buffer, zxid: Zxid): Database {
+  const database = new Database();
+  new TreeLoader(database).push(snapshot);
+  database.loadedAt(zxid);
+  return database;
+}
 
-  write(absent?: number): void {
-    const present = this.servers.filter(
-      (server, index) => index !== absent || server === this.#leader,
-    );
-    for (const { id } of present) {
-      if (this.servers[id - 1]!.applied < this.#txns.length) this.diff(id - 1);
+/** The database as Apache ZooKeeper would have stored it. */
+function withoutLineage(database: Database): Database {
+  const copy = load(snapshotOf(database), database.lastProcessedZxid);
+  copy.lineage.adopt({ periods: [], lastChange: 0 as Zxid, lastTxnId: null });
+  return load(snapshotOf(copy), database.lastProcessedZxid);
+}
+
+let clockMs = 0;
+
+/** One directory, and the truth about it. */
+class Copy {
+  database = new Database();
+  txns: Txn[] = [];
+
+  /** A standalone server starts, and creates this many nodes. */
+  runAlone(changes: number): this {
+    if (this.txns.length > 0) {
+      const start = { cxid: START_CXID, body: { type: OpCode.error, err: 0 } } as const;
+      this.#append({ ...new Txns().create("/unused"), ...start }, this.#nextZxid);
     }
-    this.#txns.push({ zxid: ++this.#zxid as Zxid, digest: this.#leader.tree });
-    for (const { id } of present) this.#apply(id - 1, true);
+    return this.#create(changes, this.#nextZxid);
   }
 
-  diff(index: number): void {
-    this.servers[index]!.lineage.forgetDissent();
-    this.#apply(index, false);
+  /** A leader begins the next epoch, and creates this many nodes. */
+  lead(changes: number): this {
+    return this.#create(changes, makeZxid(epochOf(this.database.lastProcessedZxid) + 1, 1));
   }
 
-  /** For the leader, it is a restart from a new snapshot. */
-  snap(index: number): void {
-    Object.assign(this.servers[index]!, {
-      tree: this.#leader.tree,
-      applied: this.#txns.length,
-      lineage: new Lineage(),
-    });
+  /** Takes the first txns of another copy, and then loads its own snapshot. */
+  copy({ txns }: Copy, missing = 0): this {
+    this.txns = txns.slice(0, Math.max(0, txns.length - missing));
+
+    const database = new Database();
+    for (const txn of this.txns) database.apply(txn);
+    this.database = load(snapshotOf(database), database.lastProcessedZxid);
+    return this;
   }
 
-  elect(index: number): void {
-    this.diff(index);
-    this.#leader = this.servers[index]!;
-    this.#zxid = makeZxid(epochOf(this.#zxid) + 1, 0);
-    for (const { lineage } of this.servers) lineage.forgetDissent();
+  get lineage() {
+    return this.database.lineage.current;
   }
 
-  get outvoted() {
-    const all = this.servers.map(({ id, lineage }) => ({ id, ...lineage.comparison }));
-    const quorum = { voters: all.map(({ id }) => id) };
-    return this.servers.filter(
-      (_, index) => divergenceOf(quorum, all[index]!, all.toSpliced(index, 1)) !== null,
-    );
+  get #nextZxid(): Zxid {
+    return (this.database.lastProcessedZxid + 1) as Zxid;
   }
 
-  #apply(index: number, isExact: boolean): void {
-    const server = this.servers[index]!;
-    for (const { zxid, digest } of this.#txns.slice(server.applied)) {
-      if (digest === server.tree) {
-        server.lineage.recordAgreement(zxid);
-      } else {
-        server.lineage.recordDifference(zxid, isExact ? { hi: 0, lo: server.tree } : null);
-      }
+  #create(count: number, first: Zxid): this {
+    for (let index = 0; index < count; index++) {
+      this.#append(new Txns().create(`/n${clockMs}`), (first + index) as Zxid);
     }
-    server.applied = this.#txns.length;
+    return this;
+  }
+
+  #append(template: Txn, zxid: Zxid): void {
+    const txn = { ...template, zxid, time: ++clockMs, sessionId: 7n as SessionId, digest: null };
+    this.txns.push(txn);
+    this.database.apply(txn);
   }
 }
 
-test("a wrong tree and its copies never outvote a right one", () => {
-  let verdicts = 0;
-
-  for (let seed = 1; seed <= 20_000; seed++) {
-    const random = new Random(seed);
-    const ensemble = new Ensemble();
-    const faultAt = random.below(6);
-
-    for (let step = 0; step < 14; step++) {
-      if (step === faultAt) random.pick(ensemble.servers).tree = 1;
-      if (random.chance(0.3)) {
-        ensemble.write();
-      } else {
-        ensemble[random.pick(["write", "diff", "snap", "elect"] as const)](random.below(3));
-      }
-
-      const { outvoted } = ensemble;
-      verdicts += outvoted.length;
-      if (outvoted.some(({ tree }) => tree === RIGHT)) expect.fail(`seed ${seed}, step ${step}`);
-    }
-  }
-
-  expect(verdicts).toBeGreaterThan(1000);
+const step = fc.record({
+  action: fc.constantFrom("run alone", "lead", "copy"),
+  who: fc.nat(2),
+  from: fc.nat(2),
+  count: fc.nat(3),
 });
 
-test.for([0, 1, 2].flatMap((wrong) => [null, 0, 1, 2].map((next) => ({ wrong, next }))))(
-  "server $wrong is outvoted at the next txn after its tree has gone wrong, with the next leader $next",
-  ({ wrong, next }) => {
-    const ensemble = new Ensemble();
-    ensemble.write();
-    ensemble.servers[wrong]!.tree = 1;
-    if (next !== null) ensemble.elect(next);
-    ensemble.write();
-    expect(ensemble.outvoted).toEqual([ensemble.servers[wrong]]);
-  },
-);
+test("two lineages name exactly the last txn that both histories have", () => {
+  const property = fc.property(fc.array(step, { maxLength: 14, size: "max" }), (steps) => {
+    const copies = [new Copy(), new Copy(), new Copy()];
+    for (const { action, who, from, count } of steps) {
+      if (action === "run alone") copies[who]!.runAlone(count);
+      if (action === "lead") copies[who]!.lead(count);
+      if (action === "copy") copies[who]!.copy(copies[from]!, count);
+    }
+
+    for (const one of copies) {
+      const lastChange = one.txns.findLast(({ cxid }) => cxid !== START_CXID);
+      expect(one.lineage.lastChange).toBe(lastChange?.zxid ?? 0);
+
+      for (const other of copies) {
+        const common = one.txns.findLast((txn) => other.txns.includes(txn));
+        expect(lastCommon(one.lineage, other.lineage)).toBe(common?.zxid ?? 0);
+      }
+    }
+  });
+  fc.assert(property, { numRuns: 200 });
+});
+
+test("forgotten periods match nothing", () => {
+  const original = new Copy().lead(1);
+  const later = new Copy().copy(original);
+  for (let count = 0; count < MAX_PERIODS; count++) later.lead(1);
+
+  expect(later.lineage.periods).toHaveLength(MAX_PERIODS);
+  expect(lastCommon(original.lineage, later.lineage)).toBe(0);
+});
+
+test("the zxids of Apache's snapshot are trusted if leaders wrote them", () => {
+  const member = new Copy().lead(3).lead(3);
+  const behind = new Copy().copy(member, 1);
+  const apaches = withoutLineage(member.database).lineage.current;
+
+  expect(lastCommon(behind.lineage, apaches)).toBe(0x2_0000_0002);
+  expect(apaches.lastChange).toBe(0x2_0000_0003);
+});
+
+test("two standalone servers of Apache match only as far as they have one snapshot", () => {
+  const original = new Copy().runAlone(3);
+  const [one, other, stranger] = [original, original, new Copy().runAlone(3)].map((source) => {
+    const copy = new Copy();
+    copy.database = withoutLineage(source.database);
+    return copy.runAlone(2).lineage;
+  });
+
+  expect(lastCommon(one!, other!)).toBe(3);
+  expect(lastCommon(one!, stranger!)).toBe(0);
+});
+
+test("the last txn in Apache's snapshot may have changed an ACL", () => {
+  const txns = new Txns();
+  const database = new Database();
+  database.apply(txns.create("/a"));
+  database.apply(txns.setAcl("/a", [{ perms: 1, scheme: "world", id: "anyone" }], 1));
+
+  expect(withoutLineage(database).lineage.current.lastChange).toBe(database.lastProcessedZxid);
+});
+
+test("a lineage that does not end at its snapshot's zxid is ignored", () => {
+  const { database } = new Copy().lead(3);
+  const renamed = load(snapshotOf(database), 0x1_0000_0007 as Zxid);
+
+  expect(renamed.lineage.current.periods).toMatchObject([{ writer: "unknown", first: 0 }]);
+});
+
+test("a snapshot with a corrupt lineage is not loaded", () => {
+  const snapshot = snapshotOf(new Copy().lead(3).database);
+  snapshot.write("leaper", snapshot.indexOf("leader"));
+
+  expect(() => load(snapshot, 0x1_0000_0003 as Zxid)).toThrow("has a corrupt lineage");
+});

@@ -17,9 +17,11 @@ import type { Acl, SessionId } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { OperatingError } from "../../common/errors.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
+import { parseLineage } from "../../common/protocol/lineage-text.ts";
 import { threshold } from "../../common/threshold.ts";
 import { OPEN_ACL_KEY } from "./acl/acl-cache.ts";
 import type { Database } from "./database.ts";
+import { LINEAGE_ACL } from "./lineage.ts";
 import type { Znode } from "./store/znode-records.ts";
 import {
   ACL,
@@ -41,6 +43,7 @@ import {
  * node's `path`, if they are known. Its code is one of these:
  *
  * - BAD_LENGTH: a length or count below -1, or above the limit.
+ * - BAD_LINEAGE: the lineage is corrupt.
  * - BAD_PATH: not a valid node path.
  * - MISSING_PARENT, DUPLICATE_NODE: the nodes are in a wrong order.
  * - OUT_OF_RANGE: a zxid or time beyond what any server writes.
@@ -67,6 +70,7 @@ type TreeLoadFailure = {
 
 const PROBLEMS = {
   BAD_LENGTH: "has a length or count that is negative or too large",
+  BAD_LINEAGE: "has a corrupt lineage, the record of who wrote the transactions",
   BAD_PATH: "has an invalid path",
   MISSING_PARENT: "has no parent among the znodes before it",
   DUPLICATE_NODE: "occurs twice",
@@ -153,7 +157,7 @@ export class TreeLoader {
   /** The node that was read last. */
   #previous = ROOT;
 
-  /** Empties the database. When the loader is `done`, the caller sets `lastProcessedZxid`. */
+  /** Empties the database. When the loader is `done`, the caller calls `loadedAt`. */
   constructor(database: Database, maxFieldBytes = DEFAULT_MAX_FIELD_BYTES) {
     database.beginLoading();
     this.#database = database;
@@ -350,12 +354,18 @@ export class TreeLoader {
       acl.push({ perms: reader.int(), scheme: reader.ustring() ?? "", id: reader.ustring() ?? "" });
     }
 
-    // The loader itself holds one use of each ACL until all nodes are loaded. If the file has a key
-    // twice, the later list wins.
     const fileKey = this.#long(0);
-    const replacedKey = this.#keys.get(fileKey);
-    if (replacedKey !== undefined) this.#database.acls.release(replacedKey);
-    this.#keys.set(fileKey, this.#database.acls.use(acl));
+    if (fileKey === LINEAGE_ACL.key && acl[0]?.scheme === LINEAGE_ACL.scheme) {
+      const lineage = parseLineage(acl.map(({ id }) => id));
+      if (lineage === null) throw this.#error("BAD_LINEAGE", {});
+      this.#database.lineage.adopt(lineage);
+    } else {
+      // The loader itself holds one use of each ACL until all nodes are loaded. If the file has a
+      // key twice, the later list wins.
+      const replacedKey = this.#keys.get(fileKey);
+      if (replacedKey !== undefined) this.#database.acls.release(replacedKey);
+      this.#keys.set(fileKey, this.#database.acls.use(acl));
+    }
 
     this.#remaining--;
     this.#consume(end);

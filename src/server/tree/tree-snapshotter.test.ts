@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { AssertionFailure } from "../../common/assert.ts";
+import { formatLineage } from "../../common/protocol/lineage-text.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { THRESHOLDS } from "../../common/threshold.ts";
 import { Database } from "./database.ts";
@@ -28,7 +29,7 @@ function load(body: Buffer): { readonly database: Database; readonly loader: Tre
   return { database, loader };
 }
 
-test("the snapshot of a new database contains sessions, ACLs, four nodes and the end marker", () => {
+test("the snapshot of a new database contains sessions, ACLs, a lineage, four nodes and the end marker", () => {
   const { database, txns } = fresh();
   database.apply(txns.of({ type: OpCode.createSession, timeOut: 4000 }));
   const body = finish(new TreeSnapshotter(database));
@@ -36,9 +37,12 @@ test("the snapshot of a new database contains sessions, ACLs, four nodes and the
   expect(body.subarray(0, 16).toString("hex")).toBe(
     `00000001${SESSION.toString(16).padStart(16, "0")}00000fa0`,
   );
-  expect(body.subarray(16, 32).toString("hex")).toBe("00000001000000000000000100000001");
+  expect(body.subarray(16, 32).toString("hex")).toBe("00000002000000000000000100000001");
 
-  const root = body.indexOf(Buffer.from("anyone")) + 6;
+  // The second ACL is the lineage, whose last line comes just before the nodes.
+  const lastLine = formatLineage(database.lineage.current).at(-1)!;
+  const root = body.indexOf(lastLine) + lastLine.length;
+
   // Path "", empty data, ACL -1, sixty bytes of stat.
   expect(body.subarray(root, root + 16).toString("hex")).toBe("0000000000000000ffffffffffffffff");
   expect(body.subarray(root + 16, root + 76)).toEqual(Buffer.alloc(60));

@@ -11,11 +11,13 @@
  * fuzzy: each node has the state that it had when it was written. Replaying the txns after the
  * snapshot's `zxid` makes it consistent.
  */
-import type { Zxid } from "../../../spec/vocabulary.ts";
+import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
+import { formatLineage } from "../../common/protocol/lineage-text.ts";
 import { threshold } from "../../common/threshold.ts";
 import type { Database } from "./database.ts";
+import { LINEAGE_ACL } from "./lineage.ts";
 import {
   ACL,
   AVERSION,
@@ -72,9 +74,6 @@ export function snapshotBytesOf({ approximateDataSize, nodeCount }: Database): n
 
 /** One snapshot in progress. Call `next` until it returns null, or `close` to give up. */
 export class TreeSnapshotter implements TreeCursor {
-  /** Where the epochs of this history ended (`Lineage.epochEnds`). It is not part of the body. */
-  readonly epochEnds: Buffer;
-
   /** The database's lastProcessedZxid when the snapshot started: replay continues after it. */
   readonly zxid: Zxid;
 
@@ -110,7 +109,6 @@ export class TreeSnapshotter implements TreeCursor {
   #used = 0;
 
   constructor(database: Database) {
-    this.epochEnds = database.lineage.epochEnds;
     this.zxid = database.lastProcessedZxid;
     this.#store = database.store;
     this.#sliceBytes = database.sliceBytes;
@@ -273,7 +271,7 @@ export class TreeSnapshotter implements TreeCursor {
   }
 }
 
-/** Encodes what precedes the nodes: the sessions, and the map of ACLs. */
+/** Encodes what precedes the nodes: the sessions, and the map of ACLs with the lineage in it. */
 function writeHead(database: Database): Buffer {
   const writer = new JuteWriter();
 
@@ -283,8 +281,7 @@ function writeHead(database: Database): Buffer {
     writer.int(timeoutMs);
   }
 
-  writer.int(database.acls.size);
-  database.acls.forEach((key, acl) => {
+  const writeAcl = (key: number, acl: readonly Acl[]): void => {
     writer.long(key);
     writer.vectorCount(acl.length);
     for (const { perms, scheme, id } of acl) {
@@ -292,7 +289,19 @@ function writeHead(database: Database): Buffer {
       writer.ustring(scheme);
       writer.ustring(id);
     }
-  });
+  };
+
+  // The snapshot of a new server is the same as Apache's, byte for byte.
+  const lineage = database.lineage.current;
+  const hasLineage = lineage.periods.length > 0;
+  writer.int(database.acls.size + Number(hasLineage));
+  database.acls.forEach(writeAcl);
+
+  if (hasLineage) {
+    const { key, scheme } = LINEAGE_ACL;
+    const entries = formatLineage(lineage).map((id) => ({ perms: 0, scheme, id }));
+    writeAcl(key, entries);
+  }
 
   return writer.take();
 }

@@ -2,6 +2,7 @@
  * Observes what becomes of each txn at one simulated server, from the log files on its disk and the
  * txns in its tree. The lab draws its table of logs from this.
  */
+import { lastUpTo } from "../../../spec/ensemble/lineage.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../server/persistence/log/log-format.ts";
 import type { SimServer } from "./sim-server.ts";
@@ -64,8 +65,9 @@ export class LogWatch {
     if (last === this.#lastCommitted) return;
     this.#lastCommitted = last;
 
+    const lineage = server.database.lineage.current;
     for (const zxid of among) {
-      const isInHistory = server.replica.lastUpTo(zxid) === zxid;
+      const isInHistory = lastUpTo(lineage, zxid) === zxid;
       if (isInHistory) this.#committed.add(zxid);
     }
   }

@@ -16,6 +16,10 @@ import { NOT_ASKED, type Source, UNREACHABLE } from "./source.ts";
 const CAUSES: Readonly<Record<string, string>> = {
   LEADER_LOST: "it lost its leader",
   QUORUM_LOST: "it was the leader and lost its quorum of followers",
+  OUTVOTED: "it was elected, but a quorum preferred another leader",
+  DISK_UNUSABLE: "it was the leader, and its disk was full or too slow",
+  TRUNC: "the elected leader lacked some of its writes",
+  SNAP: "the elected leader lacked some of its writes",
   LEADER_CONNECT_FAILED: "it could not connect to the leader that was elected",
   COUNTER_EXHAUSTED: "the epoch had used up its transaction numbers",
   LEADERSHIP_TRANSFERRED:

@@ -67,10 +67,6 @@ export class ModelState implements RoleState {
 
   setExact(): void {}
 
-  lastUpTo(zxid: Zxid): Zxid {
-    return zxid;
-  }
-
   deliver(zxid: Zxid, entry: Buffer): void {
     const txn = txnOf(zxid, entry);
     assert(txn[0] > this.lastProcessed, "Commits come in zxid order, each once.");

@@ -1,11 +1,18 @@
 /** `zoetrope compare A B`: lists the nodes that differ between two directories or snapshots. */
 
+import {
+  isCompleteAfter,
+  type Lineage,
+  lastZxidOf,
+  periodsAfter,
+  type Writer,
+} from "../../../../spec/ensemble/lineage.ts";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { stdout } from "../../output.ts";
-import { differences } from "../compare.ts";
+import { differences, lastCommonIn } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { historyOf, momentOf, openDirectory, type Place, placeOf } from "./places.ts";
@@ -13,8 +20,9 @@ import { historyOf, momentOf, openDirectory, type Place, placeOf } from "./place
 export const compareCommandLine = commandLine(
   "zoetrope compare",
   `Shows the nodes that differ between two data directories, backups or snapshots: data, ACLs,
-  versions, zxids and times. Exits with 0 if they are equal, 1 if not, 2 on errors. Directories
-  are compared at the last transaction that both have, so the servers can be running.`,
+  versions, zxids and times. Exits with 0 if they are equal, 1 if not, 2 on errors. If one
+  history continues the other, they are compared at the last transaction that both have, so the
+  servers can be running. If they fork, the command says where, and compares their ends.`,
 )
   .argument("<first>")
   .argument("<second>")
@@ -31,30 +39,19 @@ export async function compare(
   await using first = openDirectory(firstPlace.dirs);
   await using second = openDirectory(secondPlace.dirs);
 
-  const lastZxids = await Promise.all([first.directory.lastZxid(), second.directory.lastZxid()]);
-  const zxid =
+  const operands = [
+    { name: one, place: firstPlace, directory: first.directory },
+    { name: other, place: secondPlace, directory: second.directory },
+  ] as const;
+  const [firstDatabase, secondDatabase] =
     options.at === undefined
-      ? (Math.min(...lastZxids) as Zxid)
-      : await momentOf(first.directory, options.at);
+      ? await treesToCompare(...operands)
+      : await treesAt(await momentOf(first.directory, options.at), ...operands);
 
-  const [firstDatabase, secondDatabase] = await Promise.all([
-    loadTree(firstPlace, first.directory, zxid),
-    loadTree(secondPlace, second.directory, zxid),
-  ]);
   stdout.print(
     `${one} at ${formatZxid(firstDatabase.lastProcessedZxid)}, ` +
       `${other} at ${formatZxid(secondDatabase.lastProcessedZxid)}\n`,
   );
-
-  // Somebody who chooses between two directories must not take equal nodes for equal histories.
-  const operands = [
-    { name: one, place: firstPlace, last: lastZxids[0] },
-    { name: other, place: secondPlace, last: lastZxids[1] },
-  ];
-  for (const { name, place, last } of operands) {
-    if (options.at !== undefined || place.file !== null || last <= zxid) continue;
-    stdout.print(`${name} has later transactions, up to ${formatZxid(last)}: not compared.\n`);
-  }
 
   let count = 0;
   function* lines(): Generator<string> {
@@ -76,8 +73,120 @@ function locateOperand(given: string): Place {
   return place.file === null ? historyOf(given) : place;
 }
 
-/** The tree of a directory at `zxid`, or the tree in a single snapshot. */
-async function loadTree({ file }: Place, directory: DataDirectory, zxid: Zxid): Promise<Database> {
+interface Operand {
+  readonly name: string;
+  readonly place: Place;
+  readonly directory: DataDirectory;
+}
+
+/** An operand with the tree at the end of its history. */
+interface Loaded extends Operand {
+  readonly database: Database;
+  readonly lineage: Lineage;
+}
+
+/** Says how the two histories relate, and chooses the trees whose nodes are compared. */
+async function treesToCompare(one: Operand, other: Operand): Promise<[Database, Database]> {
+  const first = await loadEnd(one);
+  const second = await loadEnd(other);
+  const isFirstShorter = lastZxidOf(first.lineage) <= lastZxidOf(second.lineage);
+  const shorter = isFirstShorter ? first : second;
+  const longer = isFirstShorter ? second : first;
+
+  const common = await lastCommonIn(shorter.lineage, longer.lineage, longer.directory);
+  if (common < lastZxidOf(shorter.lineage)) {
+    printFork(common, [first, second]);
+    return [first.database, second.database];
+  }
+  if (common === lastZxidOf(longer.lineage)) return [first.database, second.database];
+
+  // Somebody who chooses between two directories must not take equal nodes for equal histories.
+  const earlier = await earlierTree(longer, common);
+  if (earlier === null) {
+    stdout.print(
+      `${longer.name} continues the history of ${shorter.name} with ${rest(longer, common)}. ` +
+        `It no longer has the tree at ${formatZxid(common)}, so the ends are compared.\n`,
+    );
+    return [first.database, second.database];
+  }
+
+  const last = formatZxid(lastZxidOf(longer.lineage));
+  stdout.print(`${longer.name} has later transactions, up to ${last}: not compared.\n`);
+  return isFirstShorter ? [first.database, earlier] : [earlier, second.database];
+}
+
+async function loadEnd(operand: Operand): Promise<Loaded> {
+  const database = await loadTree(operand, null);
+  return { ...operand, database, lineage: database.lineage.current };
+}
+
+/** The tree of a directory after an earlier txn; null if its files do not reach back so far. */
+async function earlierTree(operand: Operand, zxid: Zxid): Promise<Database | null> {
+  if (operand.place.file !== null) return null;
+
+  try {
+    return await loadTree(operand, zxid);
+  } catch (error) {
+    if (error instanceof Refusal) return null;
+    throw error;
+  }
+}
+
+function printFork(common: Zxid, operands: readonly Loaded[]): void {
+  const isCertain = operands.every(({ lineage }) => isCompleteAfter(lineage, common));
+  const after = formatZxid(common);
+
+  if (common > 0) {
+    stdout.print(`The histories fork after ${after}, the last transaction that both have.\n`);
+  } else {
+    const verb = isCertain ? "have" : "show";
+    stdout.print(`The histories ${verb} no transaction in common.\n`);
+  }
+
+  for (const operand of operands) {
+    const { lastChange } = operand.lineage;
+    const changes =
+      lastChange > common
+        ? `Its last change of a node is ${formatZxid(lastChange)}.`
+        : "It has no change of a node of its own.";
+    stdout.print(`  ${operand.name} has ${rest(operand, common)}. ${changes}\n`);
+  }
+}
+
+const WRITER_PHRASES: Readonly<Record<Exclude<Writer, "restore">, string>> = {
+  leader: "by a leader",
+  standalone: "by a standalone server",
+  unknown: "by an unrecorded writer",
+};
+
+/** So many periods after a fork are named. */
+const MAX_NAMED_PERIODS = 3;
+
+/** Who wrote the txns after `common`, such as "0x5 to 0x9 by a standalone server". */
+function rest({ lineage }: Loaded, common: Zxid): string {
+  const periods = periodsAfter(lineage, common);
+  const phrases = periods.slice(0, MAX_NAMED_PERIODS).map(({ writer, first, last }) => {
+    if (writer === "restore") return `a restore at ${formatZxid(first)}`;
+
+    const from = formatZxid(Math.max(first, common + 1) as Zxid);
+    return `${from} to ${formatZxid(last)} ${WRITER_PHRASES[writer]}`;
+  });
+
+  if (periods.length > MAX_NAMED_PERIODS) {
+    phrases.push(`more up to ${formatZxid(lastZxidOf(lineage))}`);
+  }
+  return phrases.join(", then ");
+}
+
+function treesAt(zxid: Zxid, one: Operand, other: Operand): Promise<[Database, Database]> {
+  return Promise.all([loadTree(one, zxid), loadTree(other, zxid)]);
+}
+
+/** The tree of a directory at `zxid` or else at its end, or the tree in a single snapshot. */
+async function loadTree(
+  { place: { file }, directory }: Operand,
+  zxid: Zxid | null,
+): Promise<Database> {
   if (file === null) return (await directory.treeAt(zxid)).database;
 
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);

@@ -149,12 +149,12 @@ async function prepareIfEmpty(where: string): Promise<void> {
   await copyPermissions(stats, join(where, "version-2"));
 }
 
-function printCopy({ where, dirs, end, failure }: PlacedCopy): void {
-  const reach = end.lastZxid <= 0 ? "no history" : `complete up to ${formatZxid(end.lastZxid)}`;
+function printCopy({ where, dirs, origin, lastZxid, failure }: PlacedCopy): void {
+  const reach = lastZxid <= 0 ? "no history" : `complete up to ${formatZxid(lastZxid)}`;
   const damage = hasLostLog(dirs)
     ? "Its log is lost, with all transactions after that."
     : failure?.message;
-  const restored = end.origin === "restored" ? " It has been restored." : "";
+  const restored = origin === "restored" ? " It has been restored." : "";
 
   const state = withRealPaths(damage ?? "Nothing is damaged.", pathsOf(where, dirs));
   printLine(`${where}: ${reach}. ${state}${restored}`);
@@ -171,18 +171,18 @@ function printPlan({ best, database, losses }: SalvagePlan, copies: readonly Pla
   const { tree } = database;
   printLine(
     `The ensemble continues from ${best.where}, ` +
-      `with ${tree.descendantCount(tree.root)} nodes as of ${formatZxid(best.end.lastZxid)}.`,
+      `with ${tree.descendantCount(tree.root)} nodes as of ${formatZxid(best.lastZxid)}.`,
   );
 
   for (const loss of losses) printLine(loss);
 
   // Each committed txn was on a majority. If that many have lost files, no other may show it.
   const withoutEnd = copies.filter(
-    ({ dirs, failure, end }) => hasLostLog(dirs) || failure !== null || end.lastZxid <= 0,
+    ({ dirs, failure, lastZxid }) => hasLostLog(dirs) || failure !== null || lastZxid <= 0,
   );
   if (2 * withoutEnd.length > copies.length) {
     printLine(
-      `Perhaps lost: all writes after ${formatZxid(best.end.lastZxid)}. ` +
+      `Perhaps lost: all writes after ${formatZxid(best.lastZxid)}. ` +
         "Most of these servers have lost files, which may have had such writes.",
     );
   } else if (losses.length === 0) {

@@ -13,11 +13,11 @@ import { follows, formatZxid, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
+import { txnIdOfEntry } from "../../../common/protocol/lineage-text.ts";
 import { decodeTxn, type Txn } from "../../../common/protocol/txn.ts";
 import type { Database } from "../../tree/database.ts";
 import type { DiskClient } from "../disk-client.ts";
 import { type LogFile, logsFrom, type SnapshotFile } from "../file-names.ts";
-import { stampOf } from "../history-end.ts";
 import { DamageError, type Job } from "../job.ts";
 import type { SnapshotDigest } from "../snapshot/snapshot-format.ts";
 import type { LoggedTxn, ReplayedTxn } from "../storage-facts.ts";
@@ -195,7 +195,7 @@ export class LogReplay {
 
     // The first log may begin with txns that the snapshot already contains.
     if (!this.#hasPassedSnapshot && zxid <= this.#lastZxid) {
-      if (zxid === this.#lastZxid) database.lineage.recordLastOfSnapshot(stampOf(zxid, log.entry));
+      if (zxid === this.#lastZxid) database.lineage.recordLastOfSnapshot(txnIdOfEntry(log.entry));
       return;
     }
 

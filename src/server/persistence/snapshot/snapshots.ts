@@ -11,7 +11,6 @@
  */
 import { ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { Timers } from "../../../common/io/timers.ts";
-import { writeEpochEnds } from "../epoch-ends.ts";
 import { logsOf, snapshotName, snapshotsOf } from "../file-names.ts";
 import { type Job, list, run, until } from "../job.ts";
 import { removeSnapshotsAfter } from "../log/log-cut.ts";
@@ -290,7 +289,7 @@ export class Snapshots {
 
   /** @param zxid that of the new file; null if the database was emptied before it was complete */
   #ended(reason: SnapshotReason, zxid: Zxid | null, sinceMs: number): void {
-    const { config, database, disk, chart, environment, counters, report } = this.#services;
+    const { config, chart, environment, counters, report } = this.#services;
     chart.send({ type: "SNAPSHOT_ENDED" });
     if (zxid === null) return;
 
@@ -298,11 +297,6 @@ export class Snapshots {
     this.#lastFailure = null;
     counters?.snapshotMs.add(Math.max(0, Math.floor(environment.monotonicMs() - sinceMs)));
     this.#options.taken(zxid);
-
-    // Where earlier epochs have ended is known from the logs, which a purge may now remove. A
-    // standalone server needs the file too, because it may return to an ensemble and lead it.
-    writeEpochEnds(disk, zxid, database.lineage.epochEnds);
-
     report({ type: "SNAPSHOT_TAKEN", reason, zxid });
   }
 

@@ -20,6 +20,8 @@ function toldAbout(readLog: "missing" | "foreign" | "whole" | "lost"): string[] 
       if (readLog !== "foreign") visitor.end(readLog === "whole");
       return { resume: () => {}, cancel: () => {} };
     },
+    mayKeepHistory: () => true,
+    senderData: () => null,
     openSnapshot: () => ({ next: () => null, close: () => {} }),
     forward: () => {},
     sent: () => {},
@@ -71,6 +73,8 @@ function sentWhile(more: number): number[] {
         visitor.end(true);
         return { resume: () => {}, cancel: () => {} };
       },
+      mayKeepHistory: () => true,
+      senderData: () => null,
       openSnapshot: () => ({ next: () => null, close: () => {} }),
       forward: () => {},
       sent: () => {},

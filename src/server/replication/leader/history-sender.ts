@@ -20,7 +20,6 @@ import {
 } from "../../../../spec/ensemble/sync-plan.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
-import { type Comparison, encodeVerdict } from "../../../common/protocol/quorum/history-end.ts";
 import { PacketType } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { PacketLink } from "../links/packet-link.ts";
@@ -42,17 +41,14 @@ export interface HistorySenderOptions {
   /** The last txn in the leader's tree. */
   lastProcessed(): Zxid;
 
-  /** Set if the ensemble is known to have none of the learner's txns after this one. */
-  readonly lastShared?: Zxid | undefined;
-
-  /** Whether the learner must get a SNAP, for example as its zxids may name other txns. */
-  readonly needsTree?: boolean;
-
   /**
-   * What this server has found of the learner's history, if the learner understands that.
-   * @param truncatedTo the zxid of a TRUNC; null for a SNAP
+   * Whether the learner's zxids name the same txns as here. If not, it gets a SNAP instead.
+   * @param entry this server's txn with the learner's last zxid, if that is at hand
    */
-  comparison?(truncatedTo: Zxid | null): Comparison | null;
+  mayKeepHistory(plan: "DIFF" | "TRUNC", entry: Buffer | undefined): boolean;
+
+  /** The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns. */
+  senderData(): Buffer | null;
 
   /** The acceptedEpoch with which the learner has connected; undefined for Apache's learners. */
   readonly learnerAcceptedEpoch?: SyncHistory["learnerAcceptedEpoch"];
@@ -109,11 +105,6 @@ export class HistorySender {
 
   /** Begins the transfer for a learner whose history ends with this zxid. */
   start(learnerZxid: Zxid): void {
-    if (this.#options.needsTree) {
-      this.#startSnapshot();
-      return;
-    }
-
     const plan = this.#plan(learnerZxid);
     if (plan.kind === "LOG") {
       this.#startFromLog(learnerZxid);
@@ -152,29 +143,19 @@ export class HistorySender {
     this.#snapshot = null;
   }
 
-  /** The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns. */
-  #historyData(truncatedTo: Zxid | null, epochEnds: Buffer | null = null): Buffer | null {
-    const { lastShared = null } = this.#options;
-    const comparison = this.#options.comparison?.(truncatedTo) ?? null;
-    return encodeVerdict({ lastShared, epochEnds, comparison });
-  }
-
   #execute(plan: SyncPlan): void {
-    switch (plan.kind) {
-      case "DIFF":
-        this.#options.planChosen("DIFF", plan.upTo);
-        this.#link.sendBulk(PacketType.DIFF, plan.upTo);
-        this.#sendRecentTxns(plan.after);
-        return;
+    const { committedLog, mayKeepHistory, planChosen, senderData } = this.#options;
 
-      case "TRUNC":
-        this.#options.planChosen("TRUNC", plan.upTo);
-        this.#link.sendBulk(PacketType.TRUNC, plan.to, this.#historyData(plan.to));
-        this.#sendRecentTxns(plan.to);
-        return;
-
-      default:
-        this.#startSnapshot();
+    if (plan.kind === "DIFF" && mayKeepHistory("DIFF", committedLog.entryOf(plan.after))) {
+      planChosen("DIFF", plan.upTo);
+      this.#link.sendBulk(PacketType.DIFF, plan.upTo);
+      this.#sendRecentTxns(plan.after);
+    } else if (plan.kind === "TRUNC" && mayKeepHistory("TRUNC", undefined)) {
+      planChosen("TRUNC", plan.upTo);
+      this.#link.sendBulk(PacketType.TRUNC, plan.to, senderData());
+      this.#sendRecentTxns(plan.to);
+    } else {
+      this.#startSnapshot();
     }
   }
 
@@ -201,7 +182,7 @@ export class HistorySender {
     this.#options.planChosen("SNAP", zxid);
 
     this.#snapshot = this.#options.openSnapshot();
-    this.#link.sendBulk(PacketType.SNAP, zxid, this.#historyData(null, this.#snapshot.epochEnds));
+    this.#link.sendBulk(PacketType.SNAP, zxid, this.#options.senderData());
 
     // The tree changes while it is sent. So the learner gets all txns after `zxid` as live packets,
     // which are held back until the stream has ended. The snapshot may already contain some of
@@ -234,6 +215,7 @@ export class HistorySender {
     const to = this.#options.lastProcessed();
     let isDiffSent = false;
     let previous: Zxid | null = null;
+    let learnersLast: Buffer | undefined;
     let sentUpTo = learnerZxid;
 
     this.#log = this.#options.readLog(learnerZxid, to, {
@@ -241,13 +223,14 @@ export class HistorySender {
         if (!isDiffSent) {
           if (zxid <= learnerZxid) {
             previous = zxid;
+            if (zxid === learnerZxid) learnersLast = Buffer.from(entry);
             return true;
           }
 
           // This is the first txn that the learner lacks. A DIFF is right only if the learner's
           // last txn is the one before it; otherwise the two histories have diverged.
           const plan = previous === null ? null : planWithin(learnerZxid, [previous, zxid], to);
-          if (plan?.kind !== "DIFF") {
+          if (plan?.kind !== "DIFF" || !this.#options.mayKeepHistory("DIFF", learnersLast)) {
             this.#giveUpLog();
             return false;
           }

@@ -17,6 +17,7 @@ import {
   type LearnerHandlerInput,
   learnerHandlerMachine,
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
 import {
   type Epoch,
   epochOf,
@@ -31,7 +32,7 @@ import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import { type AnnouncedEnd, historyIn } from "../../../common/protocol/quorum/history-end.ts";
+import { lineageIn } from "../../../common/protocol/lineage-text.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   LEARNER_PROTOCOL_VERSION,
@@ -132,8 +133,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
   identity: Identity | null | undefined;
 
-  /** How the learner's history ends; null for Apache's servers and earlier versions of ours. */
-  historyEnd: AnnouncedEnd | null = null;
+  /** The end of the learner's lineage; null for Apache's servers and earlier versions of ours. */
+  lineage: Lineage | null = null;
 
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
@@ -357,7 +358,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     // A server of another ensemble must neither count for a quorum nor have its history replaced.
     const additions = data.toString("latin1", LEARNER_INFO_BYTES);
     this.identity ??= identityIn(additions);
-    this.historyEnd ??= historyIn(additions);
+    this.lineage ??= lineageIn(additions);
     if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
       this.refuse(OTHER_ENSEMBLE);
       return;

@@ -6,12 +6,14 @@
  *
  * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
-import type { Relation } from "../../../../spec/ensemble/histories.ts";
+import { mayKeepHistory } from "../../../../spec/ensemble/histories.ts";
+import { type Finding, findingOf, lastZxidOf } from "../../../../spec/ensemble/lineage.ts";
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
+import { encodeSender, txnIdOfEntry } from "../../../common/protocol/lineage-text.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../services/peer-chart.ts";
@@ -24,9 +26,6 @@ import { type Introduction, LearnerHandler, type LearnerHandlerOwner } from "./l
 /** A connected learner. */
 export interface Learner {
   readonly handler: LearnerHandler;
-
-  /** Set once the comparison of its history with this server's has begun. */
-  cancelComparison?: () => void;
 
   /** null until its history transfer has begun. */
   sender: HistorySender | null;
@@ -152,7 +151,6 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   /** The connection of a learner has ended. */
   left(handler: LearnerHandler, reason: string): void {
     const learner = this.#learners.get(handler.link.socket);
-    learner?.cancelComparison?.();
     learner?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
 
@@ -215,51 +213,20 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
   /** Sends the learner what it lacks after `learnerZxid`, and then live packets. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
-    const { history } = this.services;
+    const { state, charts } = this.services;
     const learner = this.#learners.get(handler.link.socket);
     assert(
       learner?.sender === null,
       "A follower or observer is synchronized only once on each connection.",
     );
 
-    // An empty history is the beginning of every history.
-    if (history === null || learnerZxid <= 0) {
-      this.#startTransfer(learner, learnerZxid, "shared");
-      return;
-    }
-
-    learner.cancelComparison = history.compare(handler, (relation) =>
-      this.#startTransfer(learner, learnerZxid, relation),
-    );
-  }
-
-  #startTransfer(learner: Learner, learnerZxid: Zxid, relation: Relation): void {
-    const { state, charts, history } = this.services;
-    const { handler } = learner;
-
-    // The learner is told which of its txns this history lacks, so that it can refuse to give up
-    // committed ones. Only a leader knows that: an observer master may just lag behind its
-    // observer.
-    const lastShared = this.chart.matches("leading") ? state.lastUpTo(learnerZxid) : learnerZxid;
-
     // Only Apache's learners say nothing about the id of their ensemble.
     const isApache = handler.identity === undefined;
-
-    // An observer that is ahead of its master may have committed txns only in its one snapshot. A
-    // TRUNC would remove that snapshot, and leave the observer with files that it cannot load.
-    const isAhead = this.mayLag && learnerZxid > state.lastProcessed;
 
     learner.sender = new HistorySender(handler.link, {
       committedLog: state.committedLog,
       lastProcessed: () => state.lastProcessed,
-      lastShared: lastShared < learnerZxid ? lastShared : undefined,
-      needsTree: relation !== "shared" || (isAhead && !isApache),
-      comparison: (truncatedTo) => {
-        if (handler.historyEnd === null) return null;
-
-        const lastKept = truncatedTo === null ? null : (history?.stampAt(truncatedTo) ?? null);
-        return { relation, isEstablished: this.chart.hasTag("established"), lastKept };
-      },
+      ...this.#comparisonWith(handler, learnerZxid),
       learnerAcceptedEpoch: isApache ? undefined : handler.chart.context.learnerAcceptedEpoch,
       readLog: (from, to, visitor) => this.#readLog(from, to, visitor),
       openSnapshot: () => state.slices(),
@@ -280,6 +247,43 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
       planChosen: (plan, upTo) => this.#recordPlan(handler, plan, learnerZxid, upTo),
     });
     learner.sender.start(learnerZxid);
+  }
+
+  /** Compares the lineages for one transfer. Apache's learners name none, and go by zxids. */
+  #comparisonWith(
+    { lineage: theirs }: LearnerHandler,
+    learnerZxid: Zxid,
+  ): Pick<HistorySenderOptions, "mayKeepHistory" | "senderData"> {
+    const { history } = this.services;
+    if (history === null || theirs === null) {
+      return { mayKeepHistory: () => true, senderData: () => null };
+    }
+
+    let finding: Finding = "unknown";
+    return {
+      mayKeepHistory: (plan, entry) => {
+        // An empty history is the beginning of every history.
+        if (learnerZxid <= 0) return true;
+        if (lastZxidOf(theirs) !== learnerZxid) return false;
+
+        // An observer that is ahead of its master may have committed txns only in its one
+        // snapshot. A TRUNC would remove that, and leave it with files that it cannot load.
+        if (plan === "TRUNC" && this.mayLag) return false;
+
+        const own = history.lineage;
+        const idIfLast = learnerZxid === lastZxidOf(own) ? own.lastTxnId : null;
+        finding = findingOf(entry ? txnIdOfEntry(entry) : idIfLast, theirs.lastTxnId);
+        return mayKeepHistory(plan, own, theirs, finding);
+      },
+
+      senderData: () =>
+        encodeSender({
+          lineage: history.lineage,
+          finding,
+          isEstablished: this.chart.hasTag("established"),
+          mayLag: this.mayLag,
+        }),
+    };
   }
 
   #recordPlan({ sid }: LearnerHandler, plan: string, learnerZxid: Zxid, upTo: Zxid): void {

@@ -23,7 +23,7 @@ import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { RemoteAddress } from "../../../common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { MOVE_CXID, type Txn } from "../../../common/protocol/txn.ts";
+import { MOVE_CXID, START_CXID, type Txn } from "../../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { TimeSlice } from "../../../common/time-slice.ts";
@@ -131,12 +131,19 @@ export class Primary implements Upstream {
 
   #hasReportedExhaustion = false;
 
+  /**
+   * Whether the next txn must be a start txn, which begins a period of the lineage that is written
+   * alone. An empty history needs none, because no leader has the epoch 0.
+   */
+  #owesStartTxn: boolean;
+
   constructor(options: PrimaryOptions, broadcast: LeaderBroadcast, leadership: Leadership) {
     const { replica, environment } = options;
     this.#options = options;
     this.#leadership = leadership;
     this.broadcast = broadcast;
     this.mode = leadership.mode;
+    this.#owesStartTxn = this.mode === "standalone" && replica.lastProcessed > 0;
     this.serverId = options.self;
     this.establishedAtMs = environment.monotonicMs();
     this.#lastExpiryCheck = { atMs: this.establishedAtMs, isAnswered: () => true };
@@ -227,6 +234,14 @@ export class Primary implements Upstream {
     if (!this.mayPropose) return;
     if (this.broadcast.exhausted && !this.#startNextEpoch()) return;
 
+    // The start txn may take the last zxid of the epoch, so the request begins again after it.
+    if (this.#owesStartTxn) {
+      this.#owesStartTxn = false;
+      this.#propose(this.#startRequest());
+      this.#propose(request);
+      return;
+    }
+
     // The request is checked against the tree as it will be after all earlier proposals, so it need
     // not wait for their commit.
     const { environment, counters, reconfig } = this.#options;
@@ -253,6 +268,13 @@ export class Primary implements Upstream {
     counters.proposals++;
     counters.proposalSize.add(entry.length);
     this.broadcast.propose({ zxid, txn, entry, proposedAtMs: environment.monotonicMs() });
+  }
+
+  #startRequest(): WriteRequest {
+    const { environment, self } = this.#options;
+    const sessionId = BigInt(Math.ceil(environment.random() * 2 ** 52)) as SessionId;
+    const op = OpCode.error;
+    return { sessionId, cxid: START_CXID, op, body: NO_BODY, authInfo: [], owner: self };
   }
 
   /**
@@ -591,6 +613,7 @@ export class Primary implements Upstream {
     }
 
     this.broadcast.continueInEpoch(nextEpoch);
+    this.#owesStartTxn = true;
     return true;
   }
 }

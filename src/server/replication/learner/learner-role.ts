@@ -7,6 +7,7 @@
  * `LearnerBroadcast` logs and applies them, and this role is the `Upstream` of the server's
  * clients: it forwards their writes, syncs and sessions to the leader, and passes the answers back.
  */
+import { apacheSender, type Comparison } from "../../../../spec/ensemble/histories.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -71,6 +72,9 @@ export class LearnerRole implements Upstream {
   /** Exists while this follower serves, if observers may learn from it (`observerMasterPort`). */
   observers: ObserverMaster | null = null;
 
+  /** How the two histories compared, if the leader has sent a TRUNC or SNAP. */
+  comparison: Comparison | null = null;
+
   /** The configuration in the leader's NEWLEADER. */
   #configurationOfEpoch = "";
 
@@ -96,13 +100,22 @@ export class LearnerRole implements Upstream {
   }
 
   #passToChart(event: PeerEvent): void {
+    const { history } = this.#services;
+    const { leader, acceptedEpoch, currentEpoch, newEpoch } = this.#chart.context;
+
     // The chart leaves such a leader, and the next election would find the same one at once.
-    const { leader, acceptedEpoch, currentEpoch } = this.#chart.context;
     if (event.type === "LEADERINFO" && event.epoch < acceptedEpoch && leader !== null) {
-      this.#services.history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
+      history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
     }
 
-    this.#chart.send(event);
+    if (history !== null && (event.type === "TRUNC" || event.type === "SNAP")) {
+      const isObserver = this.mode === "observer";
+      const sender = this.connection.sender ?? apacheSender(event.zxid, newEpoch, { isObserver });
+      this.comparison = history.compareWith(sender, newEpoch);
+      this.#chart.send({ ...event, comparison: this.comparison });
+    } else {
+      this.#chart.send(event);
+    }
   }
 
   /** The history, for callers that rely on the synchronization phase. */

@@ -8,7 +8,9 @@
  * what it has learned from that data in public fields.
  */
 
+import type { Sender } from "../../../../spec/ensemble/histories.ts";
 import type { Identity } from "../../../../spec/ensemble/identity.ts";
+import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -21,13 +23,7 @@ import {
 import { OperatingError } from "../../../common/errors.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
-import {
-  type AnnouncedEnd,
-  decodeVerdict,
-  type HistoryVerdict,
-  historyLine,
-  NO_VERDICT,
-} from "../../../common/protocol/quorum/history-end.ts";
+import { decodeSender, lineageLine } from "../../../common/protocol/lineage-text.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   type ForwardedRequest,
@@ -122,8 +118,8 @@ export class LeaderConnection {
   /** The id of the ensemble, as proposed in NEWLEADER and then decided in UPTODATE. */
   identity: Identity | null = null;
 
-  /** What the leader has said of this server's history with TRUNC or SNAP. */
-  verdict: HistoryVerdict = NO_VERDICT;
+  /** What the leader has said of its history with TRUNC or SNAP; Apache's says nothing. */
+  sender: Sender | null = null;
 
   readonly #options: LeaderConnectionOptions;
 
@@ -221,14 +217,14 @@ export class LeaderConnection {
   /**
    * Sends the first packet. The leader chooses an epoch above the `acceptedEpoch` of a quorum.
    * @param identity what this server has stored of its ensemble's id; left out, nothing is said
-   * @param end how this server's history ends; left out, nothing is said
+   * @param lineage this server's, of which only the end is sent; left out, nothing is said
    */
   introduce(
     packet: "FOLLOWERINFO" | "OBSERVERINFO",
     acceptedEpoch: Epoch,
     configVersion: number,
     identity?: Identity | null,
-    end?: AnnouncedEnd,
+    lineage?: Lineage,
   ): void {
     const writer = new JuteWriter(64);
     LearnerInfo.write(writer, {
@@ -236,7 +232,9 @@ export class LeaderConnection {
       protocolVersion: LEARNER_PROTOCOL_VERSION,
       configVersion,
     });
-    if (end !== undefined) writer.raw(Buffer.from(historyLine(end)));
+    if (lineage !== undefined) {
+      writer.raw(Buffer.from(lineageLine({ ...lineage, periods: lineage.periods.slice(-1) })));
+    }
     if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
 
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
@@ -351,7 +349,7 @@ export class LeaderConnection {
       return;
     }
 
-    this.verdict = decodeVerdict(data);
+    this.sender = decodeSender(data, zxid);
     this.#options.event({ type, zxid });
   }
 

@@ -26,9 +26,6 @@ import type { CommittedLog } from "./committed-log.ts";
 
 /** The tree as a stream in slices (TreeSnapshotter in src/server/tree). */
 export interface SnapshotSlices {
-  /** Where the earlier epochs of this history ended (tree/lineage.ts). */
-  readonly epochEnds?: Buffer;
-
   /** The next slice, with about this many nodes; null at the end of the tree. */
   next(budgetNodes: number): Buffer | null;
 
@@ -68,22 +65,14 @@ export interface RoleState {
    */
   setExact(setExact: boolean): void;
 
-  /**
-   * `zxid`, unless this server's history is known to lack that txn; then the last txn before it.
-   */
-  lastUpTo(zxid: Zxid): Zxid;
-
   /** The tree as a stream for a learner (SNAP). */
   slices(): SnapshotSlices;
 
   /** Prepares to receive a leader's stream; the tree is empty from now on. */
   receive(zxid: Zxid): SnapshotSink;
 
-  /**
-   * The stream has ended: the tree is the leader's as of this txn.
-   * @param epochEnds where the leader's earlier epochs ended (tree/lineage.ts), if it has sent that
-   */
-  received(zxid: Zxid, epochEnds: Buffer | null): void;
+  /** The stream has ended: the tree is the leader's as of this txn. */
+  received(zxid: Zxid): void;
 }
 
 export interface ReplicaOptions {
@@ -181,7 +170,7 @@ export class Replica implements RoleState {
 
   setExact(exact: boolean): void {
     this.database.exact = exact;
-    this.database.lineage.forgetDissent();
+    this.database.agreement.forgetDissent();
     if (!exact) this.#decoded.fill(null);
 
     // This comes before the first new txn, so that the snapshot needs only one log after it.
@@ -190,11 +179,7 @@ export class Replica implements RoleState {
 
   /** How the digest of this tree compares with the leader's digests, which the txns carry. */
   get comparison(): OwnComparison {
-    return this.database.lineage.comparison;
-  }
-
-  lastUpTo(zxid: Zxid): Zxid {
-    return this.database.lineage.lastUpTo(Math.min(zxid, this.lastProcessed) as Zxid);
+    return this.database.agreement.comparison;
   }
 
   slices(): TreeSnapshotter {
@@ -205,8 +190,7 @@ export class Replica implements RoleState {
     return this.#storage.snapshots.receiveTree(zxid);
   }
 
-  received(zxid: Zxid, epochEnds: Buffer | null): void {
-    if (epochEnds !== null) this.database.lineage.inherit(epochEnds, zxid);
+  received(zxid: Zxid): void {
     this.database.loadedAt(zxid);
   }
 
@@ -250,7 +234,7 @@ export class Replica implements RoleState {
     // Only in an established epoch is an applied txn sure to be committed. The storage records
     // that, so that this server can refuse a leader that would truncate the txn.
     if (database.exact) this.#storage.log.markCommitted(txn.zxid);
-    if (txn.digest !== null && database.lineage.hasDissent) this.#reportMismatch(txn);
+    if (txn.digest !== null && database.agreement.hasDissent) this.#reportMismatch(txn);
 
     this.#service.committed(txn, result);
 

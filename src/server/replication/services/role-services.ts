@@ -5,8 +5,9 @@
  * exhaustive search executes the same roles as production.
  */
 
-import type { HistoryEnd, Loss, Relation, Stamp } from "../../../../spec/ensemble/histories.ts";
+import type { Comparison, Sender } from "../../../../spec/ensemble/histories.ts";
 import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
+import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type {
   Epoch,
@@ -19,7 +20,6 @@ import type {
 } from "../../../../spec/vocabulary.ts";
 import type { Charts } from "../../../common/charts/chart-runners.ts";
 import type { Logger } from "../../../common/io/environment.ts";
-import type { AnnouncedEnd } from "../../../common/protocol/quorum/history-end.ts";
 import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
@@ -160,16 +160,10 @@ export interface RoleIdentity {
   refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
 }
 
-/** What a learner has said of itself. Apache's servers say neither of the two. */
-export interface IntroducedLearner {
-  readonly historyEnd: AnnouncedEnd | null;
-  readonly identity: Identity | null | undefined;
-}
-
 /** Protects histories that an operator has touched; see spec/ensemble/histories.ts. */
 export interface RoleHistory {
-  /** How the history in this server's tree ends. */
-  readonly end: HistoryEnd;
+  /** That of this server's tree. */
+  readonly lineage: Lineage;
 
   /**
    * The disk has been read.
@@ -186,31 +180,17 @@ export interface RoleHistory {
    */
   checkRepair(epoch: Epoch, options: { readonly isObserver: boolean }): void;
 
-  /**
-   * Finds out how a learner's history relates to this server's. That may need the disk, but `done`
-   * may also be called at once.
-   * @returns a function that cancels the comparison
-   */
-  compare(learner: IntroducedLearner, done: (relation: Relation) => void): () => void;
-
-  /** The stamp of this server's txn with this zxid; null unless it is known without the disk. */
-  stampAt(zxid: Zxid): Stamp | null;
-
-  /**
-   * If no node has changed since the snapshot, `end` only knows that the last change is in the
-   * snapshot. This then has the next recovery find it in the older logs.
-   * @returns whether that is necessary
-   */
-  examineIfInDoubt(): boolean;
+  /** What this learner would lose by the TRUNC or SNAP of a sender in this epoch. */
+  compareWith(sender: Sender, epoch: Epoch): Comparison;
 
   /** Makes this server vote for another one for a while, because that leader would cause a loss. */
-  avoid(leader: ServerId, loss: Loss): void;
+  avoid(leader: ServerId, loss: Comparison): void;
 
   /** This server cannot join the leader, because it has accepted a later epoch than `epoch`. */
   leaderIsOutdated(leader: ServerId, epoch: Epoch, currentEpoch: Epoch): void;
 
   /** The reasons for a stop, with advice for the operator. */
-  explainLoss(loss: Loss): string;
+  explainLoss(loss: Comparison): string;
   explainFailure(failure: StorageFailure): string;
 }
 

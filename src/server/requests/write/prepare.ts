@@ -32,6 +32,7 @@ import {
   encodeTxn,
   MOVE_CXID,
   makeTxn,
+  START_CXID,
   type SubTxn,
   type Txn,
   type TxnBody,
@@ -259,6 +260,7 @@ export class Prepare {
       // The leader submits these itself, for txns that change nothing. One with MOVE_CXID records
       // that a session has moved to a new connection.
       case OpCode.error:
+        if (request.cxid === START_CXID) return ErrorCode.OK;
         return request.cxid === MOVE_CXID ? ErrorCode.SESSIONMOVED : ErrorCode.UNIMPLEMENTED;
 
       case OpCode.deleteContainer: {

@@ -277,7 +277,7 @@ test("after 2^31 creates below one parent, its number stays, and the digests sti
   const server = new StandaloneServer();
   const { database } = server;
   database.edits.create("/first", null, OPEN_ACL, 0n, 2 ** 31 - 2, server.zxid, 0);
-  const differences = vi.spyOn(database.lineage, "recordDifference");
+  const differences = vi.spyOn(database.agreement, "recordDifference");
 
   const client = server.connect();
   const createNext = () =>
