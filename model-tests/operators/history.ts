@@ -7,8 +7,10 @@
  * like any other. If that change were undone, the lock would have two holders.
  */
 import assert from "node:assert/strict";
+import { OPEN } from "../../harness/wire/raw-requests.ts";
 import { counterOf, type Zxid } from "../../spec/vocabulary.ts";
 import type { SessionCredentials, ZooKeeper } from "../../src/client/index.ts";
+import { Perms } from "../../src/common/protocol/opcodes.ts";
 import type { Random } from "../../src/testing/random.ts";
 
 export interface History {
@@ -22,6 +24,9 @@ export interface History {
   readonly nodes: readonly string[];
   readonly data: string;
   readonly cversion: number;
+
+  /** The user whom the root's ACL names besides anyone. This change leaves no zxid in the tree. */
+  readonly user: string;
 
   /** The ephemeral node below the root; null if the lock is free. */
   readonly lock: Lock | null;
@@ -41,6 +46,7 @@ export const EMPTY: History = {
   nodes: [],
   data: "",
   cversion: 0,
+  user: "",
   lock: null,
   isRestored: false,
 };
@@ -55,29 +61,23 @@ export function includes(history: History, part: History): boolean {
   return false;
 }
 
-/**
- * Whether the last change of a history from `atLeast` up to `atMost` has removed a node. A tree
- * does not show which txn has done that.
- */
-export function mayEndWithRemoval(atLeast: History, atMost: History): boolean {
-  const { before, nodes, lock } = atMost;
-  if (before === null) return false;
-
-  const isRemoval = nodes.length < before.nodes.length || (lock === null && before.lock !== null);
-  return isRemoval || (atMost !== atLeast && mayEndWithRemoval(atLeast, before));
-}
-
 /** The beginning of a history, up to the change with this zxid. */
 export function upTo(history: History, zxid: number): History {
   return history.zxid <= zxid || history.before === null ? history : upTo(history.before, zxid);
 }
 
-export function describe({ nodes, lock, data, cversion }: History): string {
-  return describeRoot(lock === null ? nodes : [...nodes, lock.node], data, cversion);
+export function describe({ nodes, lock, data, cversion, user }: History): string {
+  return describeRoot(lock === null ? nodes : [...nodes, lock.node], data, cversion, user);
 }
 
-function describeRoot(children: readonly string[], data: string, cversion: number): string {
-  return `[${children.toSorted().join(" ")}] data ${data || "none"} cversion ${cversion}`;
+function describeRoot(
+  children: readonly string[],
+  data: string,
+  cversion: number,
+  user: string,
+): string {
+  const acl = user === "" ? "" : ` ACL ${user}`;
+  return `[${children.toSorted().join(" ")}] data ${data || "none"} cversion ${cversion}${acl}`;
 }
 
 /** A leader sends its tree instead of more than a megabyte of txns. */
@@ -93,13 +93,18 @@ export class Histories {
   /** If two branches deleted the same node, they would have the same tree. */
   readonly #deleted = new Set<string>();
 
+  readonly #kinds: readonly string[];
   #changes = 0;
+
+  constructor({ changesAcls }: { readonly changesAcls: boolean }) {
+    this.#kinds = ["create", "create", changesAcls ? "ACL" : "create", "set", "delete"];
+  }
 
   /** Makes one random change to a tree that has this history, and returns the longer history. */
   async change(zk: ZooKeeper, before: History, random: Random, isLarge: boolean): Promise<History> {
     this.#changes++;
     const name = `n${this.#changes}`;
-    const kind = isLarge ? "set" : random.pick(["create", "create", "create", "set", "delete"]);
+    const kind = isLarge ? "set" : random.pick(this.#kinds);
     const [oldest, ...rest] = before.nodes;
     const mayDelete = oldest !== undefined && !this.#deleted.has(oldest);
 
@@ -107,6 +112,9 @@ export class Histories {
     if (kind === "set") {
       await zk.setData("/", name.padEnd(isLarge ? LARGE_BYTES : 0));
       tree = { data: name };
+    } else if (kind === "ACL") {
+      await zk.setAcl("/", [...OPEN, { perms: Perms.READ, scheme: "digest", id: `${name}:x` }]);
+      tree = { user: name };
     } else if (kind === "delete" && mayDelete) {
       this.#deleted.add(oldest);
       await zk.delete(`/${oldest}`);
@@ -162,8 +170,11 @@ export class Histories {
     const { data, stat } = await zk.getData("/");
     const children = (await zk.getChildren("/")).filter((name) => name !== "zookeeper");
 
+    const { acl } = await zk.getAcl("/");
+    const user = acl.find(({ scheme }) => scheme === "digest")?.id.split(":")[0] ?? "";
+
     // Clients see the cversion of a new root as -1, because it counts the node /zookeeper.
-    const tree = describeRoot(children, String(data ?? "").trim(), stat.cversion + 1);
+    const tree = describeRoot(children, String(data ?? "").trim(), stat.cversion + 1, user);
 
     // A restore removes the lock with a zxid that no txn has.
     const mayBeRestored = counterOf(stat.pzxid as Zxid) === 0;

@@ -59,6 +59,9 @@ export class Installation {
   /** Whether the operator uses our commands also where no message asks for them. */
   readonly usesCommands: boolean;
 
+  /** Whether the sequence leaves few traces: clients change ACLs, and all old logs are purged. */
+  readonly isForgetful: boolean;
+
   /** The source of the current episode's decisions. */
   random: Random;
 
@@ -83,7 +86,7 @@ export class Installation {
   /** How often a restore, a salvage or a cut has begun a history with a late epoch. */
   lateEpochs = 0;
 
-  readonly #histories = new Histories();
+  readonly #histories: Histories;
   readonly #contents = new Map<Host, Content>();
   readonly #intact = new Set<Host>();
   readonly #startsInOrder: boolean;
@@ -93,7 +96,13 @@ export class Installation {
   /** The source of the decisions of the lock's holders, which do not depend on the operator's. */
   readonly #holders: Random;
 
-  constructor(site: Site, seed: number, { withoutCommands = false, startsInOrder = false } = {}) {
+  constructor(
+    site: Site,
+    seed: number,
+    { withoutCommands = false, startsInOrder = false, isForgetful = false } = {},
+  ) {
+    this.isForgetful = isForgetful;
+    this.#histories = new Histories({ changesAcls: isForgetful });
     this.site = site;
     this.#startsInOrder = startsInOrder;
     this.usesCommands = site.commands !== null && !withoutCommands;
@@ -362,24 +371,14 @@ export class Installation {
     this.acknowledged = served;
     this.#intact.clear();
     for (const host of serving) {
-      // A server that was behind or has run apart may have been sent a tree, and no txns.
-      const before = this.contentOf(host);
-      const isSetAside = /code=(HISTORY_REPLACED|SET_ASIDE)/.test(host.output);
-      const lacksOldLogs =
-        before.lacksOldLogs || before.atLeast !== served || before.kind === "damaged" || isSetAside;
-
-      const oldLogs = includes(served, before.atLeast) ? before.staleLogs : before.atMost;
-      const staleLogs = isSetAside ? EMPTY : oldLogs;
-
       const history = {
         atLeast: served,
         atMost: served,
         knowsOf: EMPTY,
         voters: this.config.voters,
         line,
-        staleLogs,
       };
-      this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone, lacksOldLogs });
+      this.learn(host, { ...history, ensemble, kind: "committed", hasRunAlone });
       this.#intact.add(host);
     }
   }
@@ -400,7 +399,7 @@ export class Installation {
     if (after !== undefined) {
       this.lateEpochs++;
       const kept = upTo(this.contentOf(host).atMost, Number(after));
-      this.touch(host, { ...NOTHING, atLeast: kept, atMost: kept, lacksOldLogs: true });
+      this.touch(host, { ...NOTHING, atLeast: kept, atMost: kept });
     } else if (command.includes("force-new-ensemble")) {
       this.touch(host, { voters: [] });
     } else if (command.includes("rejoin")) {
@@ -452,7 +451,7 @@ export class Installation {
 
     // By serving, the members have founded an ensemble with an id of its own.
     const ensemble = this.config === STANDALONE ? null : ++this.#foundings;
-    const content = { ...NOTHING, atLeast: salvaged, atMost: salvaged, lacksOldLogs: true };
+    const content = { ...NOTHING, atLeast: salvaged, atMost: salvaged };
     for (const host of members) this.touch(host, { ...content, ensemble });
   }
 

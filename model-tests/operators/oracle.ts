@@ -4,7 +4,7 @@
  * spec/ensemble/histories.ts). It also fails a refusal that has protected nothing, but only until
  * the operator's second mistake. After that, it is enough that the advice of a refusal works.
  */
-import { describe, EMPTY, type History, includes, mayEndWithRemoval } from "./history.ts";
+import { describe, EMPTY, type History, includes } from "./history.ts";
 
 /** The truth about the files of one host, or of a copy. */
 export interface Content {
@@ -41,12 +41,6 @@ export interface Content {
 
   /** Whether one server alone has written the end of the history, and `voters` does not say so. */
   readonly hasRunAlone: boolean;
-
-  /** Whether old logs may be missing, so that a server cannot look up old txns. */
-  readonly lacksOldLogs: boolean;
-
-  /** Changes that are still in old logs, although a leader's tree has replaced them unnoticed. */
-  readonly staleLogs: History;
 }
 
 export const NOTHING: Content = {
@@ -58,8 +52,6 @@ export const NOTHING: Content = {
   kind: "committed",
   voters: [],
   hasRunAlone: false,
-  lacksOldLogs: false,
-  staleLogs: EMPTY,
 };
 
 /** One server after its start, or after a while in which others were started. */
@@ -110,7 +102,7 @@ export function judge(servers: readonly Observation[], mistakes: number): Histor
     checkNotOutvoted(server, servers, served);
     if (server.serves === null) continue;
 
-    checkNothingLost(server, servers, served);
+    checkNothingLost(server, served);
     checkLossIsReported(server, servers, served);
   }
   return served;
@@ -189,9 +181,7 @@ function checkNotOutvoted(
   if (!isCandidate || !hasMore || content.line === null) return;
 
   const possibleWinners = servers.filter((server) => mayHave(server.content, served));
-  const isOlderCopy = (winner: Observation): boolean =>
-    winner.content.line === content.line && !isInDoubt(winner.content, content);
-  if (possibleWinners.every(isOlderCopy)) {
+  if (possibleWinners.every((winner) => winner.content.line === content.line)) {
     throw new Violation(
       "ElectionPrefersContinuation",
       `${describe(served)} has won, although server ${id} has ${describe(content.atLeast)}`,
@@ -199,19 +189,10 @@ function checkNotOutvoted(
   }
 }
 
-function checkNothingLost(
-  { id, content }: Observation,
-  servers: readonly Observation[],
-  served: History,
-): void {
+function checkNothingLost({ id, content }: Observation, served: History): void {
   // A server that cannot know of a commit must obey its leader.
   const mustObey = content.kind === "unmarked" || content.kind === "damaged";
   if (mustObey || includes(served, content.atLeast)) return;
-
-  // A leader that has lost these changes unnoticed finds them in its logs (docs/guarantees.md).
-  const isMisled = (leader: Content) =>
-    mayHave(leader, served) && includes(leader.staleLogs, content.atLeast);
-  if (servers.some((other) => isMisled(other.content))) return;
 
   // The next client in line may hold the lock, and its former holder can continue its session.
   const isReleaseUndone =
@@ -281,20 +262,12 @@ function hasReasonToRefuse(
   if (awaitsOthers(content, servers) || isForeign || isAhead) return true;
   if (content.kind === "damaged") return true;
 
-  const hasMore = !includes(leader.atLeast, content.atMost);
-  return hasMore || isInDoubt(content, leader);
+  return !includes(leader.atLeast, content.atMost);
 }
 
 /** Whether the files name a voter that is none of these servers. */
 function awaitsOthers({ voters }: Content, servers: readonly Observation[]): boolean {
   return voters.some((voter) => servers.every(({ id }) => id !== voter));
-}
-
-/** Whether only old logs could show that the leader has the learner's changes, and may be gone. */
-function isInDoubt(learner: Content, leader: Content): boolean {
-  const needsProof = [learner, leader].some((it) => hasGoneOnAlone(it) || it.kind === "restored");
-  const lacksStamp = learner.lacksOldLogs && mayEndWithRemoval(learner.atLeast, learner.atMost);
-  return needsProof && (leader.lacksOldLogs || lacksStamp);
 }
 
 /** As a standalone server, or as an ensemble of one. */

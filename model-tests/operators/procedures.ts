@@ -7,7 +7,7 @@ import { ensembleIdIn } from "../../src/server/persistence/snapshot/snapshot-for
 import { EMPTY, includes } from "./history.ts";
 import { type Copy, type Installation, required, STANDALONE } from "./installation.ts";
 import { NOTHING, Violation } from "./oracle.ts";
-import type { CopiedFile, FileName, Host } from "./site.ts";
+import type { CopiedFile, FileName, Host, Members } from "./site.ts";
 
 export interface Procedure {
   readonly name: string;
@@ -56,9 +56,10 @@ const isStandalone = ({ members }: Installation): boolean => members.length === 
 const isAtRest = ({ workingMembers, members }: Installation): boolean =>
   workingMembers.length === members.length;
 
+const zxidOf = ({ name }: FileName): number => Number.parseInt(name.split(".")[1]!, 16);
+
 /** The logs or the snapshots of a host, oldest first. */
 function numbered(host: Host, prefix: "log." | "snapshot."): FileName[] {
-  const zxidOf = ({ name }: FileName) => Number.parseInt(name.slice(prefix.length), 16);
   const files = host.files().filter(({ name }) => name.startsWith(prefix));
   return files.sort((a, b) => zxidOf(a) - zxidOf(b));
 }
@@ -83,7 +84,6 @@ async function takeCopy(installation: Installation): Promise<Copy> {
   if (!installation.isQuiet) await installation.write(1);
   const before = installation.contentOf(host);
   const files: CopiedFile[] = [];
-  let lacksOldLogs = before.lacksOldLogs || by === "zoetrope backup";
 
   if (by === "zoetrope backup") {
     files.push(...(await installation.commands.backup(host)));
@@ -100,13 +100,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
       await installation.meanwhile(1);
     }
   } else {
-    const newestSnapshot = () => numbered(host, "snapshot.").at(-1)?.name;
-    const snapshotAtFirst = newestSnapshot();
-
     for (const area of random.shuffled(["snap", "log"])) {
-      // A snapshot that is younger than the copy of the logs has txns which those lack.
-      if (area === "snap" && newestSnapshot() !== snapshotAtFirst) lacksOldLogs = true;
-
       const volume = host.files().filter((file) => file.area === area);
       files.push(...readAll(host, volume));
       await installation.meanwhile(2);
@@ -114,7 +108,7 @@ async function takeCopy(installation: Installation): Promise<Copy> {
   }
 
   const { atMost } = installation.contentOf(host);
-  const copy = { by, files, content: { ...before, atMost, lacksOldLogs } };
+  const copy = { by, files, content: { ...before, atMost } };
   installation.copies.push(copy);
 
   // It takes a while until the copy is used.
@@ -180,6 +174,34 @@ function hasIdInSnapshot(host: Host): boolean {
 const plainCopies = ({ copies }: Installation) =>
   copies.filter(({ by }) => by !== "zoetrope backup");
 
+// ---- purging
+
+/**
+ * Lets stopped hosts lose all logs with their txns so far, as weeks of snapshots and purges do.
+ * Each start takes a snapshot.
+ */
+async function forgetLogs(installation: Installation, hosts: readonly Host[], config: Members) {
+  installation.note(`restart ${ids(hosts)}, and keep only the newest snapshot and its logs`);
+  for (const host of hosts) host.start(config);
+  await installation.untilSettled(hosts);
+  await installation.site.sleep(1000);
+  await installation.stop(hosts);
+
+  for (const host of hosts) {
+    const snapshots = numbered(host, "snapshot.");
+    const newest = zxidOf(snapshots.at(-1)!);
+
+    // The log that may continue the snapshot stays, unless the snapshot has all txns.
+    const logs = numbered(host, "log.");
+    const hasAllTxns = host.output.includes(`lastZxid=0x${newest.toString(16)}\n`);
+    const needed = hasAllTxns
+      ? logs.length
+      : logs.findLastIndex((log) => zxidOf(log) <= newest + 1);
+    const old = logs.slice(0, Math.max(0, needed));
+    for (const file of [...snapshots.slice(0, -1), ...old]) host.remove(file);
+  }
+}
+
 // ---- running a host by itself
 
 /** Starts a host without any other server, lets clients use it, and stops it. */
@@ -214,6 +236,8 @@ async function runAlone(installation: Installation, host: Host): Promise<void> {
   for (let count = 1; count < sessions; count++) await installation.historyAt(host);
   const written = await installation.writeTo([host], found, changes);
   await installation.stop([host]);
+  if (installation.isForgetful && random.chance(0.6))
+    await forgetLogs(installation, [host], config);
 
   // Members that have no leader find an ensemble of one, and may learn its changes. They are then
   // a part of that ensemble, and no longer of an intact majority.
@@ -264,6 +288,22 @@ async function restoreForTests(
   installation.wipe(host);
 }
 
+/** Starts a quorum with a copy of its earlier files, and lets clients write. */
+async function goOnFromCopy(installation: Installation, hosts: readonly Host[], copy: Copy) {
+  installation.note(`put copy ${installation.copies.indexOf(copy) + 1} onto ${ids(hosts)}`);
+  installation.mistakes++;
+
+  for (const host of hosts) {
+    putCopy(installation, host, copy, "all files");
+    host.start(installation.config);
+  }
+  await installation.untilSettled(hosts);
+  await installation.writeTo(hosts, copy.content.atLeast, installation.random.pick([0, 1, 30]));
+
+  const line = installation.newLine();
+  for (const host of hosts) installation.touch(host, { line });
+}
+
 // ---- the procedures
 
 export const PROCEDURES: readonly Procedure[] = [
@@ -309,7 +349,6 @@ export const PROCEDURES: readonly Procedure[] = [
           files.slice(0, -3),
         );
         for (const file of old) host.remove(file);
-        if (old.length > 0) installation.learn(host, { lacksOldLogs: true });
       }
     },
   },
@@ -322,7 +361,6 @@ export const PROCEDURES: readonly Procedure[] = [
       for (const host of someMembers(installation)) {
         installation.note(`purge ${host.id}`);
         required(await installation.commands.purge(host));
-        installation.learn(host, { lacksOldLogs: true });
       }
     },
   },
@@ -391,7 +429,6 @@ export const PROCEDURES: readonly Procedure[] = [
           atLeast,
           atMost,
           kind: "restored",
-          lacksOldLogs: true,
         });
       }
     },
@@ -441,7 +478,6 @@ export const PROCEDURES: readonly Procedure[] = [
 
       for (const host of hosts) {
         for (const file of host.files().filter(isSelected(selection))) host.remove(file);
-        installation.learn(host, { lacksOldLogs: true });
       }
       await installation.site.sleep(2500);
       await installation.stop(hosts);
@@ -489,6 +525,36 @@ export const PROCEDURES: readonly Procedure[] = [
     },
   },
   {
+    name: "go on without a member",
+    weight: 8,
+    isPossible: (installation) =>
+      installation.isForgetful && isAtRest(installation) && installation.members.length === 3,
+    async run(installation) {
+      const { random, members, config } = installation;
+      const [absent, ...others] = random.shuffled(members) as [Host, ...Host[]];
+      installation.note(`stop all, and go on without ${absent.id}`);
+      await installation.stop(members);
+
+      // The two sides never meet, so they choose the same epochs.
+      if (random.chance(0.5)) await runAlone(installation, absent);
+
+      const { ensemble, voters } = installation.contentOf(others[0]!);
+      const copy = installation.copies.findLast(
+        ({ by, content }) =>
+          by === "cp" && content.ensemble === ensemble && String(content.voters) === String(voters),
+      );
+      if (copy !== undefined && random.chance(0.5)) {
+        await goOnFromCopy(installation, others, copy);
+      } else {
+        for (const host of others) host.start(config);
+        await installation.write(random.pick([0, 1, 30]));
+      }
+
+      await installation.stop(others);
+      await forgetLogs(installation, others, config);
+    },
+  },
+  {
     name: "clone to a test host",
     weight: 1,
     isPossible: isAtRest,
@@ -533,7 +599,6 @@ export const PROCEDURES: readonly Procedure[] = [
           ensemble: null,
           line: null,
           kind: "restored",
-          lacksOldLogs: true,
         });
       }
       await installation.write(2);

@@ -34,7 +34,7 @@ const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
 
 test.for(CASES)("$subject (seed $seed)", async ({ seed }) => {
   await using site = simulatedSite(seed, settingsOf(seed));
-  const { failure } = await runSequence(site, { seed, episodes: 5 });
+  const { failure } = await runSequence(site, { seed, episodes: 5, isForgetful: false });
   expect(failure).toBeNull();
 });
 

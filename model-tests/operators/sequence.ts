@@ -17,6 +17,8 @@ export interface SequenceOptions {
    * overtake it, and the others may have elected a leader before it can vote.
    */
   readonly startsInOrder?: boolean;
+  /** Whether clients change ACLs, and all old logs are purged. By default, the seed decides. */
+  readonly isForgetful?: boolean;
 }
 
 export interface Sequence {
@@ -48,7 +50,8 @@ export function settingsOf(seed: number): string[] {
 
 export async function runSequence(site: Site, options: SequenceOptions): Promise<Sequence> {
   const { seed, episodes } = options;
-  const installation = new Installation(site, seed, options);
+  const isForgetful = !options.withoutCommands && Random.of(seed, "forgetful").chance(0.5);
+  const installation = new Installation(site, seed, { isForgetful, ...options });
   const { steps } = installation;
   const procedures = new Set<string>();
   const outcomes: Outcome[] = [];
