@@ -309,7 +309,7 @@ class User {
 
 /**
  * The elections that are forgiven if the leader falls silent for a while. The first false alarm
- * cannot be avoided, and the second happens only after half of syncLimit.
+ * cannot be avoided, and the second happens only after twice `suspectAfter`.
  */
 const FALSE_ALARMS = 1;
 

@@ -123,9 +123,6 @@ export interface SuspicionVerdict {
    * server adds its pre-vote, and "without us" if the others have already decided so.
    */
   readonly quorum: "none" | "with us" | "without us";
-
-  /** The members whose heartbeats arrive. */
-  readonly heard: readonly ServerId[];
 }
 
 /** What a server concludes at one beat. Each verdict is an event of the suspicion chart. */
@@ -177,7 +174,6 @@ export function verdictOf(view: ClusterView): Verdict {
     failing,
     isEstablished,
     quorum: quorumAgainst(view, leader),
-    heard: view.peers.map(({ id }) => id),
   };
 }
 

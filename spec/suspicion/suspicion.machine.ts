@@ -28,7 +28,7 @@ export const BEATS_OF_SILENCE = 5;
 /** An election waits for the log, two epochs and the history, one after the other. */
 const WRITES_PER_ELECTION = 4;
 
-/** False alarms are forgotten once a leader has lasted this many times syncLimit. */
+/** Pauses are forgotten once a leader has lasted this many times syncLimit. */
 const SYNC_LIMITS_UNTIL_CALM = 3;
 
 interface SuspicionInput {
@@ -55,11 +55,14 @@ interface SuspicionContext extends SuspicionInput {
    */
   readonly selfAppointments: number;
 
+  /** The last leader that this server has suspected, until that server is heard again. */
+  readonly suspect: ServerId | null;
+
   /**
-   * The last two established leaders that this server has helped to replace. The list is cleared
+   * The longest silence of a suspected leader that has turned out to be a pause. It is forgotten
    * once a leader has lasted.
    */
-  readonly replacedLeaders: readonly ServerId[];
+  readonly longestPauseMs: number;
 
   /**
    * The duration of the slowest recent disk write. Only faster writes lower it, because an idle
@@ -70,6 +73,8 @@ interface SuspicionContext extends SuspicionInput {
 
 export type SuspicionEvent =
   | Verdict
+  /** A server is heard again after a silence. `tookMs` is a multiple of the beat. */
+  | { readonly type: "PAUSE_ENDED"; readonly server: ServerId; readonly tookMs: number }
   /** A write has been waiting for a whole beat. */
   | { readonly type: "WRITE_WAITS" }
   | { readonly type: "DISK_FULL" }
@@ -83,6 +88,8 @@ export type SuspicionEffect =
       readonly leader: ServerId;
       readonly failing: LeaderFailure;
     }
+  /** Why the pre-vote is held back, and for how long for each reason. */
+  | ({ readonly type: "holdOff.report" } & HoldOff)
   /** Ends this server's role, as a follower or as the leader. */
   | { readonly type: "role.end"; readonly leader: ServerId; readonly failing: LeaderFailure }
   /**
@@ -112,18 +119,34 @@ function verdictIn<Type extends Verdict["type"]>({ context }: WithContext) {
 /** The verdict while the chart is in `suspecting`. */
 const suspicionIn = verdictIn<SuspicionVerdict["type"]>;
 
-/**
- * How long a serving server holds its pre-vote back. It waits as long as an election would take on
- * its disk. It waits longer for each false alarm: a leader that it has helped to replace, and that
- * has turned out to be alive.
- */
-function holdOffMs({ context }: WithContext): number {
-  const { leader, heard, isEstablished } = suspicionIn({ context });
-  if (!isEstablished) return 0;
+interface HoldOff {
+  /** As long as an election would take on this server's disk. */
+  readonly forDiskMs: number;
 
-  const alive = [context.self, leader, ...heard];
-  const falseAlarms = context.replacedLeaders.filter((id) => alive.includes(id)).length;
-  return WRITES_PER_ELECTION * context.slowestWriteMs + (falseAlarms * context.syncLimitMs) / 2;
+  /**
+   * Until the silence has lasted a beat longer than the longest recent pause of a leader, as in
+   * Chandra and Toueg's eventually perfect failure detector. A false alarm at least doubles the
+   * time, or pauses that vary in length would cause one election after the other.
+   */
+  readonly forPauseMs: number;
+}
+
+/** How long a serving server holds its pre-vote back. */
+function holdOffOf({ context }: WithContext): HoldOff {
+  const { slowestWriteMs, longestPauseMs, beatMs } = context;
+  if (!suspicionIn({ context }).isEstablished) return { forDiskMs: 0, forPauseMs: 0 };
+
+  const suspectAfterMs = BEATS_OF_SILENCE * beatMs;
+  const toleratedMs = Math.max(longestPauseMs + beatMs, 2 * suspectAfterMs);
+  return {
+    forDiskMs: WRITES_PER_ELECTION * slowestWriteMs,
+    forPauseMs: longestPauseMs === 0 ? 0 : toleratedMs - suspectAfterMs,
+  };
+}
+
+function holdOffMs(args: WithContext): number {
+  const { forDiskMs, forPauseMs } = holdOffOf(args);
+  return forDiskMs + forPauseMs;
 }
 
 /**
@@ -151,6 +174,10 @@ const suspicionSetup = setup({
     needsNoHoldOff: (args) => holdOffMs(args) === 0 || suspicionIn(args).quorum === "without us",
     quorumPreVotes: (args) => suspicionIn(args).quorum !== "none",
     noQuorumPreVotes: (args) => suspicionIn(args).quorum === "none",
+    wasPauseOfLeader: ({ context, event }) =>
+      event.type === "PAUSE_ENDED" &&
+      event.server === context.suspect &&
+      event.tookMs < context.syncLimitMs,
     sameLeader: ({ context, event }) =>
       event.type === "LEADER_SUSPECTED" && event.leader === suspicionIn({ context }).leader,
     sameCandidate: ({ context, event }) =>
@@ -220,8 +247,8 @@ const trusting = suspicionSetup.createStateConfig({
     },
 
     calm: {
-      description: "This leader has lasted, so earlier false alarms are forgotten.",
-      entry: assign({ replacedLeaders: [], selfAppointments: 0 }),
+      description: "This leader has lasted, so earlier pauses are forgotten.",
+      entry: assign({ suspect: null, longestPauseMs: 0, selfAppointments: 0 }),
     },
 
     overtaken: {
@@ -240,20 +267,18 @@ const trusting = suspicionSetup.createStateConfig({
   },
 });
 
-/** Remembers an established leader that is being replaced, in case it turns out to be alive. */
-const recordReplacement = suspicionSetup.assign(({ context }) => {
-  const { leader, isEstablished } = suspicionIn({ context });
-  if (!isEstablished) return {};
+/** An established leader is being replaced, so earlier elections have had success. */
+const recordReplacement = suspicionSetup.assign(({ context }) =>
+  suspicionIn({ context }).isEstablished ? { selfAppointments: 0 } : {},
+);
 
-  const replacedLeaders = [...context.replacedLeaders.slice(-1), leader];
-  return { replacedLeaders, selfAppointments: 0 };
-});
+const recordSuspect = suspicionSetup.assign({ suspect: (args) => suspicionIn(args).leader });
 
 const suspecting = suspicionSetup.createStateConfig({
   description:
     "The leader seems to have failed. This server keeps its role: its own link may be at fault.",
   tags: "suspectsLeader",
-  entry: aboutLeader("suspicion.report"),
+  entry: [aboutLeader("suspicion.report"), recordSuspect],
   initial: "holdingOff",
   on: {
     LEADER_WORKS: storeAndGoTo("trusting"),
@@ -266,7 +291,8 @@ const suspecting = suspicionSetup.createStateConfig({
     holdingOff: {
       description:
         "An election may cost more than it helps: " +
-        "the disk is slow, or the last one was a false alarm.",
+        "the disk is slow, or a leader has recently come back from such a silence.",
+      entry: { type: "holdOff.report", params: holdOffOf },
       always: { guard: "needsNoHoldOff", target: "preVoting" },
       after: { holdOff: "preVoting" },
     },
@@ -354,6 +380,19 @@ const leader = suspicionSetup.createStateConfig({
   // A server suspects nobody before its first beat, nor ever if it has no heartbeats.
   initial: "trusting",
   on: {
+    PAUSE_ENDED: [
+      {
+        guard: "wasPauseOfLeader",
+        description:
+          "The suspicion was a false alarm. Apache ZooKeeper would have kept that leader.",
+        actions: assign({
+          suspect: null,
+          longestPauseMs: ({ context, event }) => Math.max(context.longestPauseMs, event.tookMs),
+        }),
+      },
+      {},
+    ],
+
     NO_LEADER: storeAndGoTo(".leaderless"),
     LEADER_CLAIMED: {
       ...storeAndGoTo(".leaderless"),
@@ -428,7 +467,8 @@ export const suspicionMachine = suspicionSetup.createMachine({
     verdict: null,
     candidate: null,
     selfAppointments: 0,
-    replacedLeaders: [],
+    suspect: null,
+    longestPauseMs: 0,
     slowestWriteMs: 0,
   }),
   type: "parallel",

@@ -27,7 +27,6 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
     failing: "no quorum",
     isEstablished: true,
     quorum,
-    heard: [1, 3],
   })),
   CANDIDATE_FOUND: [2, 3].map((leader) => ({
     vote: { leader, zxid: 5, peerEpoch: 1, electionEpoch: 0 },
@@ -36,6 +35,7 @@ const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   EPOCH_OVERTAKEN: [{ server: 1, epoch: 7 }],
   OTHER_HISTORY: [{ server: 1, epoch: 7 }],
   HISTORY_ELSEWHERE: [{ ahead: [1] }],
+  PAUSE_ENDED: [{ server: 3, tookMs: 600 }],
   WRITE_ENDED: [{ tookMs: 100 }],
 };
 
@@ -150,6 +150,9 @@ export class SuspicionHarness extends RecordingHarness {
     leader: null as number | null,
   };
 
+  /** The silence from which server 3 comes back at the next beat. */
+  #pauseMs = 0;
+
   /** The callback of the host's timer for the next beat. */
   #onBeat = (): void => {};
 
@@ -216,7 +219,10 @@ export class SuspicionHarness extends RecordingHarness {
     const { type } = event;
     const isTimer = type.startsWith("xstate.after.");
 
-    if (type === "WRITE_WAITS") {
+    if (type === "PAUSE_ENDED") {
+      if (!this.#detectors.has(3)) return "server 3 is not heard";
+      this.#pauseMs = (event as EventObject & { tookMs: number }).tookMs;
+    } else if (type === "WRITE_WAITS") {
       storage.awaitedWrite = storage.progress;
     } else if (type === "DISK_FULL") {
       storage.diskIsFull = true;
@@ -257,8 +263,15 @@ export class SuspicionHarness extends RecordingHarness {
       this.#detectors.set(Number(id), {
         latest: { ...LOOKS, ...says },
         observeLink() {},
+        takePauseMs: () => (id === "3" ? this.#takePauseMs() : 0),
       });
     }
+  }
+
+  #takePauseMs(): number {
+    const pauseMs = this.#pauseMs;
+    this.#pauseMs = 0;
+    return pauseMs;
   }
 
   /** A server that pre-votes against its leader must name none in its heartbeats. */
@@ -267,8 +280,9 @@ export class SuspicionHarness extends RecordingHarness {
     if (leader !== due) this.outputs.push(`error: a heartbeat names ${leader} as the leader`);
   }
 
-  expected({ type }: ChartEffect): readonly string[] {
-    return OUTPUTS[type]!;
+  expected(effect: ChartEffect): readonly string[] {
+    if (effect.type !== "holdOff.report") return OUTPUTS[effect.type]!;
+    return effect["forDiskMs"] === 0 && effect["forPauseMs"] === 0 ? [] : ["log info"];
   }
 
   /** Each beat concerns all regions. */

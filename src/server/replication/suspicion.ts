@@ -109,6 +109,14 @@ const FAILURE_REASONS: Readonly<Record<LeaderFailure, string>> = {
   rival: "another server leads",
 };
 
+/** The event with which a leader steps down for each of these reasons. */
+const END_OF_LEADING = {
+  silent: "QUORUM_LOST",
+  disk: "DISK_UNUSABLE",
+  "no quorum": "QUORUM_LOST",
+  rival: "OUTVOTED",
+} as const satisfies Record<LeaderFailure, string>;
+
 export class Suspicion {
   readonly chart: RunningChart<typeof suspicionMachine>;
   readonly #options: SuspicionOptions;
@@ -236,6 +244,11 @@ export class Suspicion {
     this.#watchLinks();
     roles.leader?.pingLearners((sid) => port.detectors.has(sid));
 
+    for (const [server, detector] of port.detectors) {
+      const tookMs = detector.takePauseMs();
+      if (tookMs > 0) this.chart.send({ type: "PAUSE_ENDED", server, tookMs });
+    }
+
     const { heartbeat } = this.#actOnVerdict();
     for (const id of port.detectors.keys()) port.sendHeartbeat(id, heartbeat);
   }
@@ -342,7 +355,7 @@ export class Suspicion {
         reason: "this server's disk is too far behind the ensemble's writes",
       });
     } else {
-      peer.send({ type: "QUORUM_LOST" });
+      peer.send({ type: "DISK_UNUSABLE" });
     }
   }
 
@@ -470,6 +483,10 @@ export class Suspicion {
         return;
       }
 
+      case "holdOff.report":
+        this.#reportHoldOff(effect);
+        return;
+
       case "role.end":
         counters.leadersAbandoned++;
         this.#endRole(effect.failing);
@@ -538,6 +555,34 @@ export class Suspicion {
     }
   }
 
+  /** Logs why the failover will take longer than `suspectAfter`, if it will. */
+  #reportHoldOff({ forDiskMs, forPauseMs }: Extract<SuspicionEffect, { type: "holdOff.report" }>) {
+    const { logger, port } = this.#options;
+    const { longestPauseMs, slowestWriteMs } = this.chart.context;
+    const reasons: string[] = [];
+
+    if (forPauseMs > 0) {
+      reasons.push(`a leader recently came back after a silence of ${longestPauseMs} ms`);
+    }
+    if (forDiskMs > 0) {
+      reasons.push(`a recent write to this server's disk took ${Math.round(slowestWriteMs)} ms`);
+    }
+    if (reasons.length > 0) {
+      const waitMs = Math.round(forDiskMs + forPauseMs);
+      const message = `this server waits before it votes to replace the leader, because ${reasons.join(" and ")}`;
+      logger({ level: "info", message, data: { waitMs } });
+    }
+
+    for (const [server, { isUnsteady }] of port.detectors) {
+      if (!isUnsteady) continue;
+
+      const message =
+        "another server has just come back from a silence, so its vote to replace the leader " +
+        "counts only after zoetrope.suspectAfter";
+      logger({ level: "info", message, data: { server } });
+    }
+  }
+
   #recordPreVote(): void {
     const { peer, environment } = this.#options;
     const epoch = peer.context.currentEpoch;
@@ -583,7 +628,7 @@ export class Suspicion {
     const { leader, learner } = roles;
 
     if (leader !== null) {
-      peer.send({ type: "QUORUM_LOST" });
+      peer.send({ type: END_OF_LEADING[failing] });
     } else if (learner !== null && failing === "silent") {
       const { connection } = learner;
       const silentMs = Math.round(environment.monotonicMs() - connection.link.lastActivityMs);

@@ -295,11 +295,9 @@ export class ElectionPort implements RoleNotifications {
       if (implausibleVote(vote) !== null) return;
     }
 
-    const { beatMs, config } = this.#options;
     const known = this.detectors.get(from);
     const isNew = known === undefined || known.isSilent;
-    const detector =
-      known ?? new FailureDetector(beatMs, config.syncLimitTicks * config.tickTimeMs);
+    const detector = known ?? new FailureDetector(this.#options.beatMs);
     this.detectors.set(from, detector);
     detector.received(heartbeat);
 

@@ -18,10 +18,12 @@ export class FailureDetector {
 
   #linkQuietBeats = Number.POSITIVE_INFINITY;
   readonly #beatMs: number;
-  readonly #syncLimitBeats: number;
 
   /** For how many more beats the peer counts as unsteady. */
   #unsteadyBeats = 0;
+
+  /** The length in beats of a pause that has ended since the last `takePauseMs`. */
+  #pauseBeats = 0;
 
   /** The interval of the peer's heartbeats, which may be configured differently. */
   #peersBeatMs = 0;
@@ -29,8 +31,7 @@ export class FailureDetector {
   /** Whether the connection has ended before the peer was overdue, as when its process ends. */
   #seemsDown = false;
 
-  constructor(beatMs: number, syncLimitMs: number) {
-    this.#syncLimitBeats = syncLimitMs / beatMs;
+  constructor(beatMs: number) {
     this.#beatMs = beatMs;
   }
 
@@ -50,9 +51,8 @@ export class FailureDetector {
   }
 
   /**
-   * Whether the peer has only just come back from a silence. This lasts twice as long as the
-   * silence did, but at most syncLimit. The silence does not count if the connection had ended
-   * before the peer was overdue, as in an ordinary restart.
+   * Whether the peer has come back from a silence within the last `suspectAfter`. The silence does
+   * not count if the connection had ended before the peer was overdue, as in an ordinary restart.
    */
   get isUnsteady(): boolean {
     return this.#unsteadyBeats > 0;
@@ -80,8 +80,8 @@ export class FailureDetector {
   /** The peer has sent a heartbeat, or (null) another message. */
   received(heartbeat: Heartbeat | null): void {
     if (this.isOverdue && !this.#seemsDown) {
-      const unsteadyBeats = Math.min(2 * this.quietBeats, this.#syncLimitBeats);
-      this.#unsteadyBeats = Math.max(this.#unsteadyBeats, unsteadyBeats);
+      this.#unsteadyBeats = BEATS_OF_SILENCE;
+      this.#pauseBeats = this.quietBeats;
     }
 
     if (heartbeat !== null) {
@@ -91,6 +91,13 @@ export class FailureDetector {
 
     this.quietBeats = 0;
     this.#seemsDown = false;
+  }
+
+  /** The length of the pause that has ended since the last call; zero if none has. */
+  takePauseMs(): number {
+    const pauseMs = this.#pauseBeats * this.#beatMs;
+    this.#pauseBeats = 0;
+    return pauseMs;
   }
 
   /** The connection has ended. The last heartbeat may be from a process that no longer runs. */
