@@ -151,7 +151,9 @@ export class TcpClient extends RawClient {
   /** Ends the session and the connection. */
   close(): Promise<void> {
     this.onLost = () => {};
-    this.socket.end(request(0, OpCode.closeSession));
+
+    // With the xid 0, the txn would look like an expiry.
+    this.socket.end(request(this.nextXid, OpCode.closeSession));
     return this.untilOrGiveUp(() => false);
   }
 

@@ -40,7 +40,9 @@ test("what follows the name of a program is passed to it, and its exit code come
 
 test("a check of test files takes a shard and a seed, and refuses other options", async () => {
   const some = await check("storage", "--shard=2/100", "--seed=3", "-t", "SEED=4 HOSTILE");
-  expect(some.all).toMatch(/Tests +3 passed \| 4 skipped/);
+
+  // Tests get at least an eighth of their seeds.
+  expect(some.all).toMatch(/Tests +3 passed \| 49 skipped/);
   expect(some.exitCode).toBe(0);
 
   expect(await check("storage", "--no-such-option")).toMatchObject({
