@@ -76,6 +76,23 @@ export function lastUpTo(lineage: Lineage, zxid: Zxid): Zxid {
   return Math.min(zxid, periodAt(lineage, zxid)?.last ?? ZERO_ZXID) as Zxid;
 }
 
+/**
+ * Adds what a log shows: that the txn `next` came directly after `previous`. A snapshot without a
+ * lineage does not say where its epochs ended.
+ */
+export function withJump(lineage: Lineage, previous: Zxid, next: Zxid): Lineage {
+  const periods = lineage.periods.flatMap((period) => {
+    const hasJump = period.first <= previous && next <= period.last;
+    return hasJump
+      ? [
+          { ...period, last: previous },
+          { ...period, first: next },
+        ]
+      : period;
+  });
+  return { ...lineage, periods: periods.slice(-MAX_PERIODS) };
+}
+
 /** Whether one writer wrote both. One of them is then the beginning of the other. */
 export function areSame(one: Period, other: Period): boolean {
   return one.first === other.first && one.id === other.id;
@@ -114,6 +131,12 @@ export function lastCommon(own: Lineage, other: Lineage, finding: Finding = "unk
     if (counterpart !== undefined) return Math.min(period.last, counterpart.last) as Zxid;
   }
   return ZERO_ZXID;
+}
+
+/** Whether a period that both have shows that they share this txn, and not only its zxid. */
+export function haveSamePeriodAt(one: Lineage, other: Lineage, zxid: Zxid): boolean {
+  const own = periodAt(one, zxid);
+  return own !== undefined && other.periods.some((theirs) => areSame(own, theirs));
 }
 
 /** Whether some zxid after `common` names different txns in the two histories. */

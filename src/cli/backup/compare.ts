@@ -1,10 +1,12 @@
 /** Finds where two histories fork, and the znodes that differ between two trees. */
 import {
   findingOf,
+  haveSamePeriodAt,
   type Lineage,
   lastCommon,
   lastUpTo,
   lastZxidOf,
+  withJump,
 } from "../../../spec/ensemble/lineage.ts";
 import { type Acl, counterOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { txnIdOfEntry } from "../../common/protocol/lineage-text.ts";
@@ -17,23 +19,36 @@ import type { DataDirectory } from "./data-directory.ts";
 /**
  * The last zxid that two histories have in common. As a leader does, this also looks up the last
  * txn of `own` in the logs of `other`, which are in `directory`.
+ *
+ * `isByZxids` is true if nothing but equal zxids speaks for the result.
  */
 export async function lastCommonIn(
   own: Lineage,
   other: Lineage,
   directory: DataDirectory,
-): Promise<Zxid> {
+): Promise<{ readonly common: Zxid; readonly isByZxids: boolean }> {
   const last = lastZxidOf(own);
   let found = last === lastZxidOf(other) ? other.lastTxnId : null;
+  let refined = other;
 
-  if (found === null && lastUpTo(other, last) === last) {
-    const logs = logsFrom(await directory.logs(), last).slice(0, 1);
-    await directory.walk(logs, ({ zxid, entry }) => {
+  if (found === null && counterOf(last) > 0 && lastUpTo(other, last) === last) {
+    let previous: Zxid | null = null;
+    await directory.walk(logsFrom(await directory.logs(), last).slice(0, 2), ({ zxid, entry }) => {
       if (zxid === last) found = txnIdOfEntry(entry);
+
+      // Within an epoch, a jump only shows that a log is missing.
+      const beginsEpoch = previous !== null && counterOf(zxid) === 1;
+      if (zxid > last && beginsEpoch) refined = withJump(other, previous!, zxid);
+
+      previous = zxid;
       return zxid < last;
     });
   }
-  return lastCommon(own, other, findingOf(own.lastTxnId, found));
+
+  const finding = findingOf(own.lastTxnId, found);
+  const common = lastCommon(own, refined, finding);
+  const isShown = common === 0 || finding === "same" || haveSamePeriodAt(own, other, common);
+  return { common, isByZxids: !isShown };
 }
 
 /** A node that is not the same in both trees. */

@@ -143,7 +143,7 @@ async function compare(
   best: Copy,
 ): Promise<{ readonly isOtherHistory: boolean; readonly loss: string | null }> {
   const { where, lineage, lastZxid, lastKnown } = copy;
-  const common = await lastCommonIn(lineage, best.lineage, best.directory);
+  const { common } = await lastCommonIn(lineage, best.lineage, best.directory);
 
   // Zab itself leaves txns behind that were never committed. Those make no other history.
   const hasGoneOnAlone = [copy, best].some((one) =>

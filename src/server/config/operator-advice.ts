@@ -157,7 +157,8 @@ export function explainRefusedLeader(
 
   return (
     `Server ${leader} was elected, but it has another history, which lacks some of ${changes}. ` +
-    `${reaction} If no leader is found, and this one has the right data, ` +
+    `${reaction} If no leader is found, first start all servers that are down. ` +
+    "If that does not help, and the server that logs this message has the right data, " +
     `stop server ${leader}, and run \`zoetrope rejoin\` there, with its zoo.cfg. ` +
     `Then start all servers. If you do not know which data is right, ${seeGuide}`
   );

@@ -5,7 +5,7 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { Txns } from "../../../harness/fixtures/tree-txns.ts";
-import { lastCommon, MAX_PERIODS } from "../../../spec/ensemble/lineage.ts";
+import { lastCommon, MAX_PERIODS, withJump } from "../../../spec/ensemble/lineage.ts";
 import { epochOf, makeZxid, type SessionId, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { START_CXID, type Txn } from "../../common/protocol/txn.ts";
@@ -132,6 +132,16 @@ test("the zxids of Apache's snapshot are trusted if leaders wrote them", () => {
 
   expect(lastCommon(behind.lineage, apaches)).toBe(0x2_0000_0002);
   expect(apaches.lastChange).toBe(0x2_0000_0003);
+});
+
+test("a log can show where an epoch has ended in Apache's snapshot", () => {
+  const member = new Copy().lead(5);
+  const restored = new Copy().copy(member, 2).lead(3);
+  const apaches = withoutLineage(restored.database).lineage.current;
+  const withLog = withJump(apaches, 0x1_0000_0003 as Zxid, 0x2_0000_0001 as Zxid);
+
+  expect(lastCommon(member.lineage, apaches)).toBe(0x1_0000_0005);
+  expect(lastCommon(member.lineage, withLog)).toBe(0x1_0000_0003);
 });
 
 test("two standalone servers of Apache match only as far as they have one snapshot", () => {

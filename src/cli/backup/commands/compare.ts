@@ -73,6 +73,10 @@ function locateOperand(given: string): Place {
   return place.file === null ? historyOf(given) : place;
 }
 
+const BY_ZXIDS =
+  "Some of these snapshots do not record who wrote them, so only the zxids of the histories are " +
+  "compared. They may fork earlier than the next lines say.\n";
+
 interface Operand {
   readonly name: string;
   readonly place: Place;
@@ -93,7 +97,13 @@ async function treesToCompare(one: Operand, other: Operand): Promise<[Database, 
   const shorter = isFirstShorter ? first : second;
   const longer = isFirstShorter ? second : first;
 
-  const common = await lastCommonIn(shorter.lineage, longer.lineage, longer.directory);
+  const { common, isByZxids } = await lastCommonIn(
+    shorter.lineage,
+    longer.lineage,
+    longer.directory,
+  );
+  if (isByZxids) stdout.print(BY_ZXIDS);
+
   if (common < lastZxidOf(shorter.lineage)) {
     printFork(common, [first, second]);
     return [first.database, second.database];
@@ -105,7 +115,7 @@ async function treesToCompare(one: Operand, other: Operand): Promise<[Database, 
   if (earlier === null) {
     stdout.print(
       `${longer.name} continues the history of ${shorter.name} with ${rest(longer, common)}. ` +
-        `It no longer has the tree at ${formatZxid(common)}, so the ends are compared.\n`,
+        `Its files do not reach back to ${formatZxid(common)}, so both are compared at their ends.\n`,
     );
     return [first.database, second.database];
   }

@@ -35,6 +35,8 @@ export interface LogStretch {
   cancel(): void;
 }
 
+type Jump = readonly [previous: Zxid, next: Zxid];
+
 export interface HistorySenderOptions {
   readonly committedLog: CommittedLog;
 
@@ -47,8 +49,11 @@ export interface HistorySenderOptions {
    */
   mayKeepHistory(plan: "DIFF" | "TRUNC", entry: Buffer | undefined): boolean;
 
-  /** The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns. */
-  senderData(): Buffer | null;
+  /**
+   * The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns.
+   * @param jump the two txns between which the log lacks the learner's last one, if it has shown that
+   */
+  senderData(jump?: Jump): Buffer | null;
 
   /** The acceptedEpoch with which the learner has connected; undefined for Apache's learners. */
   readonly learnerAcceptedEpoch?: SyncHistory["learnerAcceptedEpoch"];
@@ -175,14 +180,14 @@ export class HistorySender {
     this.#link.sendBulk(PacketType.COMMIT, zxid);
   }
 
-  #startSnapshot(): void {
+  #startSnapshot(jump?: Jump): void {
     assert(this.#snapshot === null, "A learner is sent at most one snapshot at a time.");
 
     const zxid = this.#options.lastProcessed();
     this.#options.planChosen("SNAP", zxid);
 
     this.#snapshot = this.#options.openSnapshot();
-    this.#link.sendBulk(PacketType.SNAP, zxid, this.#options.senderData());
+    this.#link.sendBulk(PacketType.SNAP, zxid, this.#options.senderData(jump));
 
     // The tree changes while it is sent. So the learner gets all txns after `zxid` as live packets,
     // which are held back until the stream has ended. The snapshot may already contain some of
@@ -231,7 +236,9 @@ export class HistorySender {
           // last txn is the one before it; otherwise the two histories have diverged.
           const plan = previous === null ? null : planWithin(learnerZxid, [previous, zxid], to);
           if (plan?.kind !== "DIFF" || !this.#options.mayKeepHistory("DIFF", learnersLast)) {
-            this.#giveUpLog();
+            this.#giveUpLog(
+              previous !== null && previous < learnerZxid ? [previous, zxid] : undefined,
+            );
             return false;
           }
 
@@ -297,10 +304,10 @@ export class HistorySender {
   }
 
   /** Nothing was sent yet, so a snapshot can still be used. */
-  #giveUpLog(): void {
+  #giveUpLog(jump: Jump | undefined): void {
     this.#log?.cancel();
     this.#log = null;
-    this.#startSnapshot();
+    this.#startSnapshot(jump);
   }
 
   /** A part of the history was already sent, so only a new connection can start over. */

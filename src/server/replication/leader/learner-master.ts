@@ -7,7 +7,12 @@
  * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
 import { mayKeepHistory } from "../../../../spec/ensemble/histories.ts";
-import { type Finding, findingOf, lastZxidOf } from "../../../../spec/ensemble/lineage.ts";
+import {
+  type Finding,
+  findingOf,
+  lastZxidOf,
+  withJump,
+} from "../../../../spec/ensemble/lineage.ts";
 import { isVoter } from "../../../../spec/quorum.ts";
 import { type Epoch, formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
@@ -276,9 +281,9 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
         return mayKeepHistory(plan, own, theirs, finding);
       },
 
-      senderData: () =>
+      senderData: (jump) =>
         encodeSender({
-          lineage: history.lineage,
+          lineage: jump ? withJump(history.lineage, ...jump) : history.lineage,
           finding,
           isEstablished: this.chart.hasTag("established"),
           mayLag: this.mayLag,
