@@ -118,6 +118,26 @@ test("compare says which directory goes on after the compared moment", async () 
   expect(await run("compare", "@older", "@server", "--at", "0xf")).not.toContain("later");
 });
 
+test("compare works on a restored directory and its own backup", async () => {
+  await run("restore", "@server", "--to", "@new");
+  const text = await run("compare", "@new", "@server");
+
+  expect(text).toContain("@new continues the history of @server with a restore at 0x3e800000000");
+  expect(text).toContain("/e2  only in @server");
+});
+
+test("compare names the fork of two histories", async () => {
+  // Apache's snapshot does not say who wrote it, but a replay of the whole log does.
+  rmSync(join(directory, "server", "version-2", "snapshot.f"));
+  await run("restore", "@server", "--to", "@new", "--at", "0x6");
+  const text = await run("compare", "@new", "@server");
+
+  expect(text).toContain("The histories fork after 0x6, the last transaction that both have.");
+  expect(text).toMatch(/@new has a restore at 0x3e800000000 .* It has no change of a node/);
+  expect(text).toMatch(/@server has 0x7 to .* by a standalone server.* Its last change/);
+  expect(text).toMatch(/exit code 1$/);
+});
+
 test("every refusal is reported in one sentence", async () => {
   expect(await run("restore", "@server", "--to", "@new", "--dry-run")).toBe(
     "--dry-run can be used only with --into, not with --to.\nexit code 1",

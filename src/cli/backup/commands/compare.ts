@@ -5,7 +5,6 @@ import {
   type Lineage,
   lastZxidOf,
   periodsAfter,
-  type Writer,
 } from "../../../../spec/ensemble/lineage.ts";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
@@ -163,23 +162,23 @@ function printFork(common: Zxid, operands: readonly Loaded[]): void {
   }
 }
 
-const WRITER_PHRASES: Readonly<Record<Exclude<Writer, "restore">, string>> = {
-  leader: "by a leader",
-  standalone: "by a standalone server",
-  unknown: "by an unrecorded writer",
-};
-
 /** So many periods after a fork are named. */
 const MAX_NAMED_PERIODS = 3;
 
 /** Who wrote the txns after `common`, such as "0x5 to 0x9 by a standalone server". */
 function rest({ lineage }: Loaded, common: Zxid): string {
-  const periods = periodsAfter(lineage, common);
+  // Several unknown periods in a row are named as one.
+  const periods = periodsAfter(lineage, common).filter(
+    ({ writer }, index, all) => writer !== "unknown" || all[index + 1]?.writer !== "unknown",
+  );
+
   const phrases = periods.slice(0, MAX_NAMED_PERIODS).map(({ writer, first, last }) => {
-    if (writer === "restore") return `a restore at ${formatZxid(first)}`;
+    if (writer === "restore") return `a restore at ${formatZxid(first)} (without ephemeral nodes)`;
+    if (writer === "unknown") return `transactions up to ${formatZxid(last)}`;
 
     const from = formatZxid(Math.max(first, common + 1) as Zxid);
-    return `${from} to ${formatZxid(last)} ${WRITER_PHRASES[writer]}`;
+    const by = writer === "leader" ? "a leader" : "a standalone server";
+    return `${from} to ${formatZxid(last)} by ${by}`;
   });
 
   if (periods.length > MAX_NAMED_PERIODS) {
