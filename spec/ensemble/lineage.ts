@@ -122,12 +122,16 @@ function overlap(one: Period, other: Period): boolean {
 export function lastCommon(own: Lineage, other: Lineage, finding: Finding = "unknown"): Zxid {
   if (finding === "same") return lastZxidOf(own);
 
-  const isContradicted = finding === "other";
+  // Another txn is no news if `other` has begun another period before that zxid.
+  const last = own.periods.at(-1);
+  const theirs = last && periodAt(other, last.last);
+  const isContradicted = finding === "other" && theirs !== undefined && match(last!, theirs);
+
   const candidates = isContradicted ? own.periods.slice(0, -1) : own.periods;
   const matches = isContradicted ? areSame : match;
 
   for (const period of candidates.toReversed()) {
-    const counterpart = other.periods.findLast((theirs) => matches(period, theirs));
+    const counterpart = other.periods.findLast((one) => matches(period, one));
     if (counterpart !== undefined) return Math.min(period.last, counterpart.last) as Zxid;
   }
   return ZERO_ZXID;

@@ -110,6 +110,12 @@ test("two lineages name exactly the last txn that both histories have", () => {
       for (const other of copies) {
         const common = one.txns.findLast((txn) => other.txns.includes(txn));
         expect(lastCommon(one.lineage, other.lineage)).toBe(common?.zxid ?? 0);
+
+        // It makes no difference whether the other's log still has the last zxid.
+        const last = one.txns.at(-1);
+        const found = other.txns.find(({ zxid }) => zxid === last?.zxid);
+        const finding = found === last ? "same" : "other";
+        if (found) expect(lastCommon(one.lineage, other.lineage, finding)).toBe(common?.zxid ?? 0);
       }
     }
   });
