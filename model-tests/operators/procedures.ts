@@ -163,7 +163,10 @@ function putCopy(
   // A standalone server does not write the id of its former ensemble into its snapshots.
   const lacksIdFile = content.hasRunAlone && selection !== "all files" && !leavesOthers;
   const ensemble = lacksIdFile && !hasIdInSnapshot(host) ? null : content.ensemble;
-  installation.touch(host, { ...content, kind, voters, hasRunAlone, ensemble });
+
+  // With the epoch files of another history, it does not vote like a copy of its original.
+  const line = kind === "damaged" ? null : content.line;
+  installation.touch(host, { ...content, kind, voters, hasRunAlone, ensemble, line });
 }
 
 function hasIdInSnapshot(host: Host): boolean {
