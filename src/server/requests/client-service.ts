@@ -265,8 +265,12 @@ export class ClientService {
       this.#openings.readFirstBytes(connection, chunk);
     }
 
-    if (isPaused[connection.state] && !connection.mayReceiveWhilePaused) {
-      this.#connections.setReceiving(connection, { isReceiving: false });
+    if (isPaused[connection.state]) {
+      // These requests have not waited since the pause began, and must not be throttled for that.
+      connection.account.waitingSinceMs = nowMs;
+      if (!connection.mayReceiveWhilePaused) {
+        this.#connections.setReceiving(connection, { isReceiving: false });
+      }
     }
 
     // One chunk can hold both the ConnectRequest and the first requests.

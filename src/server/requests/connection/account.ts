@@ -5,7 +5,7 @@ export class Account {
   /** A request that was read but must not be executed yet. The connection is paused meanwhile. */
   deferred: PendingRequest | null = null;
 
-  /** Monotonic time since which received requests wait because of a pause; otherwise infinity. */
+  /** Monotonic time since which all unread requests wait because of a pause; otherwise infinity. */
   waitingSinceMs = Number.POSITIVE_INFINITY;
 
   /**

@@ -78,6 +78,27 @@ test("request_throttle_max_requests: further requests wait in order, and none is
   }
 });
 
+test("throttled_op_wait_time: a request that arrives late in a pause has not waited", () => {
+  const server = new StandaloneServer({
+    requestThrottleMaxRequests: 2,
+    throttledOpWaitTimeMs: 100,
+  });
+  const client = server.connect();
+  client.one(...op.create("/n"));
+  server.immediate = false;
+  const write = (xid: number) => request(xid, ...op.setData("/n", String(xid)));
+
+  client.send(Buffer.concat([write(1), write(2)]));
+  server.time.ms += 101;
+  client.send(write(3));
+  for (let turn = 0; turn < 4; turn++) {
+    server.commit();
+    server.endTurn();
+  }
+
+  expect(client.replies().map(({ err }) => err)).toEqual([0, 0, 0]);
+});
+
 test("throttled_op_wait_time: a request that waited longer is refused in order and not executed", () => {
   const server = new StandaloneServer({
     requestThrottleMaxRequests: 2,
