@@ -569,7 +569,8 @@ export class Suspicion {
     }
     if (reasons.length > 0) {
       const waitMs = Math.round(forDiskMs + forPauseMs);
-      const message = `this server waits before it votes to replace the leader, because ${reasons.join(" and ")}`;
+      const why = reasons.join(" and ");
+      const message = `this server waits before it votes to replace the leader, because ${why}`;
       logger({ level: "info", message, data: { waitMs } });
     }
 

@@ -377,8 +377,8 @@ function judgeContested(
     const entry = logs[diverged[0]!]!;
     const txn = describeTxn(decodeTxn(entryAt(entry, lowerBound(entry.zxids, zxid))));
     const summary =
-      `Transaction ${hex(zxid)} is in the log of ${names(logs, diverged)}, followed by later ones. ` +
-      `But it is missing in the log of ${names(logs, without)}. The transaction is ${txn}.`;
+      `Transaction ${hex(zxid)} is in the log of ${names(logs, diverged)}, followed by later ` +
+      `ones. But it is missing in the log of ${names(logs, without)}. The transaction is ${txn}.`;
 
     // Copies taken before damage show an earlier state; the server may have been told to truncate
     // it since.

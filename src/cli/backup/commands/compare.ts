@@ -114,7 +114,8 @@ async function treesToCompare(one: Operand, other: Operand): Promise<[Database, 
   if (earlier === null) {
     stdout.print(
       `${longer.name} continues the history of ${shorter.name} with ${rest(longer, common)}. ` +
-        `Its files do not reach back to ${formatZxid(common)}, so both are compared at their ends.\n`,
+        `Its files do not reach back to ${formatZxid(common)}, ` +
+        "so both are compared at their ends.\n",
     );
     return [first.database, second.database];
   }

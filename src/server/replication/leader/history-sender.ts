@@ -51,7 +51,7 @@ export interface HistorySenderOptions {
 
   /**
    * The data of TRUNC and SNAP, with which a learner can refuse the loss of committed txns.
-   * @param jump the two txns between which the log lacks the learner's last one, if it has shown that
+   * @param jump the two txns between which the log lacks the learner's last one, if that is known
    */
   senderData(jump?: Jump): Buffer | null;
 
