@@ -116,7 +116,7 @@ export function readClientConfiguration(
 
 function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
   // The certificates are read once; closing the context only stops it from watching their files.
-  const context = new LiveContext(clientTls, "ssl.", () => {});
+  const context = new LiveContext(clientTls, "ssl.", () => {}, "client");
   context.close();
 
   const { hostnameVerification } = clientTls;

@@ -117,6 +117,10 @@ export function withAbsolutePaths(config: ServerConfig): ServerConfig {
     keyStorePasswordPath: absolute(tls.keyStorePasswordPath),
     trustStoreLocation: absolute(tls.trustStoreLocation),
     trustStorePasswordPath: absolute(tls.trustStorePasswordPath),
+    clientKeyStoreLocation: absolute(tls.clientKeyStoreLocation),
+    clientKeyStorePasswordPath: absolute(tls.clientKeyStorePasswordPath),
+    serverTrustStoreLocation: absolute(tls.serverTrustStoreLocation),
+    serverTrustStorePasswordPath: absolute(tls.serverTrustStorePasswordPath),
     crlLocation: absolute(tls.crlLocation),
   });
 

@@ -9,7 +9,7 @@ import { isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
 import { similarKey } from "./keys/similar-key.ts";
 import { parseProperties, type SettingEntry } from "./properties.ts";
-import { refuseUnsupportedProtection } from "./security/protection.ts";
+import { refuseUnknownProtection, refuseUnsupportedProtection } from "./security/protection.ts";
 import { parseVersion, ServerLines, versionInName } from "./server-lines.ts";
 import type { MutableSettings, Settings } from "./settings.ts";
 
@@ -109,6 +109,7 @@ export class ConfigDraft {
     if (rule !== undefined) {
       this.#apply(rule, place, key, value);
     } else if (this.source.isFile) {
+      refuseUnknownProtection(place, key, value);
       this.warnings.push(unknownKeyWarning(place, key, value));
     } else {
       const hint = spellingHint(key);
@@ -141,6 +142,7 @@ export class ConfigDraft {
             `this setting is read only from ${this.source.name}.`,
         );
       } else if (/^(zookeeper|znode|jute)\./.test(name)) {
+        refuseUnknownProtection(place, name, value);
         this.warnings.push(unknownKeyWarning(place, name, value));
       } else if (!name.startsWith("user.")) {
         unrelated.push(name);

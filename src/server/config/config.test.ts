@@ -281,6 +281,52 @@ describe("myid", () => {
   });
 });
 
+describe("an unknown key", () => {
+  const parse = (line: string) => parseConfig(`${ensemble}${line}`, "zoo.cfg");
+
+  test.for([
+    "ssl.admin.trustStore.location=/ca.pem",
+    "ssl.truststore.location=/ca.pem",
+    "ssl.quorum.server.crl=true",
+    "ssl.revocation.list=/revoked.crl",
+    "zookeeper.ssl.server.clientAuth=need",
+    "quorum.auth.observerRequireSasl=true",
+    "ssl.server.hostnameVerification=true",
+    "ssl.x509.subjectAllowList=CN=app",
+    "sslquorum=true",
+    "sslQuorom=true",
+    "ssl.server.trustStore.loction=/ca.pem",
+    "ssl.quorum.hostnameVerfication=true",
+    "ssl.enableOCSP=true",
+    "ssl.clientAuthentication=need",
+    "sasl.required=true",
+    "quorum.auth.enableSASL=true",
+    "ip.whitelist=10.0.0.0/8",
+  ])("prevents the start if it looks like a protection: %s", (line) => {
+    expect(() => parse(line)).toThrow("might admit somebody whom you want to keep out");
+  });
+
+  test("prevents the start as a system property too", () => {
+    const properties = new Map([["zookeeper.ssl.CRL", "true"]]);
+    expect(() => parseConfig(ensemble, "zoo.cfg", undefined, properties)).toThrow(
+      "Did you mean ssl.crl?",
+    );
+  });
+
+  test.for([
+    "ssl.sslProvider=JDK",
+    "ssl.switch=on",
+    "ssl.keyStore.keyPassword=secret",
+    "ssl.trustStore.algorithm=PKIX",
+    "ssl.quorum.server.crl=false",
+    "ssl.admin.trustStore.location=",
+    "sslQuorumReloadCertFiles=true",
+    "client.certReload=true",
+  ])("only causes a warning otherwise: %s", (line) => {
+    expect(parse(line).warnings).toHaveLength(1);
+  });
+});
+
 describe("warnings are given for", () => {
   const warnings = (line: string, myid = "1") =>
     withMyId(parseConfig(`${ensemble}${line}`, "zoo.cfg"), myid).warnings;
@@ -535,12 +581,9 @@ describe("incomplete protection prevents the start", () => {
   test("protection that has no effect in Apache either causes a warning", () => {
     const lines =
       "admin.needClientAuth=true\nadmin.portUnification=true\nssl.quorum.trustStore.location=t.pem";
-    const properties = new Map(
-      Object.entries({ "zookeeper.sslQuorum": "true", "zookeeper.ssl.CRL": "true" }),
-    );
+    const properties = new Map(Object.entries({ "zookeeper.sslQuorum": "true" }));
     expect(parseConfig(ensemble + lines, "zoo.cfg", undefined, properties).warnings).toEqual([
       expect.stringContaining("zookeeper.sslQuorum is ignored"),
-      expect.stringContaining("zookeeper.ssl.CRL"),
       expect.stringContaining("admin.needClientAuth protects nothing"),
     ]);
   });

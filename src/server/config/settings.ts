@@ -384,6 +384,22 @@ export interface TlsSettings {
   readonly trustStorePasswordPath: string | null;
   /** The format of the trust store; null: detected from the file's name or content. */
   readonly trustStoreType: StoreType | null;
+  /** The key store for outgoing connections; null: the one of `keyStoreLocation`. */
+  readonly clientKeyStoreLocation: string | null;
+  /** The password of the key store for outgoing connections. */
+  readonly clientKeyStorePassword: string | null;
+  /** File with the password; it has precedence over `clientKeyStorePassword`. */
+  readonly clientKeyStorePasswordPath: string | null;
+  /** The format of the key store for outgoing connections; null: detected from its content. */
+  readonly clientKeyStoreType: StoreType | null;
+  /** The trust store for incoming connections; null: the one of `trustStoreLocation`. */
+  readonly serverTrustStoreLocation: string | null;
+  /** The password of the trust store for incoming connections. */
+  readonly serverTrustStorePassword: string | null;
+  /** File with the password; it has precedence over `serverTrustStorePassword`. */
+  readonly serverTrustStorePasswordPath: string | null;
+  /** The format of the trust store for incoming connections; null: detected from its content. */
+  readonly serverTrustStoreType: StoreType | null;
   /** The version of TLS, if `enabledProtocols` is null; null: TLSv1.2 and TLSv1.3. */
   readonly protocol: string | null;
   /** The versions of TLS that are allowed. */

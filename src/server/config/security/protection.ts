@@ -5,8 +5,9 @@
  */
 import { ConfigError, type Place } from "../config-error.ts";
 import type { ServerSpec } from "../ensemble/server-address.ts";
+import { similarKey } from "../keys/similar-key.ts";
 import { MEANS_OFF } from "../keys/value-kinds.ts";
-import type { Settings } from "../settings.ts";
+import type { Settings, TlsSettings } from "../settings.ts";
 import type { SaslLogins } from "./sasl-logins.ts";
 
 /** Makes the error for a key that should be set. */
@@ -36,6 +37,13 @@ export function checkTransports(
         "ssl.quorum.trustStore.location",
         "a file with the CA certificates that sign the servers' " +
           `certificates, because ${why} is set`,
+      );
+    }
+    if (quorumTls.clientAuth !== "need") {
+      warn(
+        `with ssl.quorum.clientAuth=${quorumTls.clientAuth}, anybody who can reach the ports ` +
+          "between servers can act as a server without a certificate, and read all data. " +
+          "Restrict these ports with a firewall or quorum.auth.serverRequireSasl=true.",
       );
     }
   }
@@ -68,12 +76,16 @@ export function checkClientTls(settings: ClientTlsSettings, warn: (warning: stri
     return;
   }
 
-  if (clientTls.clientAuth !== "none" && clientTls.trustStoreLocation === null) {
+  if (clientTls.clientAuth !== "none" && !trustsAnyClient(clientTls)) {
     warn(
       "there is no ssl.trustStore.location, " +
         `so no client's certificate is accepted (ssl.clientAuth=${clientTls.clientAuth}).`,
     );
   }
+}
+
+function trustsAnyClient(tls: TlsSettings): boolean {
+  return tls.serverTrustStoreLocation !== null || tls.trustStoreLocation !== null;
 }
 
 /** Whether clients may come with TLS, to this server or to one that a server line names. */
@@ -104,7 +116,7 @@ function checkAdminCertificates(
   warn: (warning: string) => void,
 ): void {
   const why = "because admin.needClientAuth is set";
-  if (settings.quorumTls.trustStoreLocation === null) {
+  if (!trustsAnyClient(settings.quorumTls)) {
     throw missing(
       "ssl.quorum.trustStore.location",
       "a file with the CA certificates that sign the certificates of the " +
@@ -242,6 +254,43 @@ const UNSUPPORTED: ReadonlyMap<string, UnsupportedKey> = new Map(
     },
   }),
 );
+
+/**
+ * Words by which an unknown key seems to restrict access, each with what it seems to set. Keys that
+ * merely tune TLS, such as `ssl.sslProvider` or a store's type and password, do not match.
+ */
+const PROTECTIVE_WORDS: readonly (readonly [pattern: RegExp, meaning: string])[] = [
+  [/trust_?store\.?(location|path|file)?$|ca\.?(cert|file|path)s?$/i, "a trust store"],
+  [/crl|ocsp|revocation|revoked/i, "a check for revoked certificates"],
+  [/hostnameVerification|verify\.?(host|peer|client)/i, "a check of certificates"],
+  [/(require|enforce|need).*(auth|sasl|ssl|tls|cert)/i, "a required protection"],
+  [/(auth|sasl|ssl|tls).*(require|enforce)|(ssl|tls)\.quorum\.enabled?$/i, "a required protection"],
+  [/client\.?auth(entication)?$|quorum.*enable\.?sasl/i, "a required login"],
+  [/^(ssl|tls)Quorum$|force\.?(https|ssl|tls)/i, "required encryption"],
+  [/(ssl|tls|x509|sasl|auth|\bip).*((allow|deny|white|black)\.?list|denied)/i, "an access list"],
+];
+
+/** Apache ZooKeeper has or ignores these keys, and they protect nothing there either. */
+const HARMLESS = /requireClientAuthScheme$|^(zookeeper\.)?(javax|jdk|com\.sun)\./;
+
+/**
+ * For a key that this version does not know. It may come from a newer ZooKeeper, or be misspelled.
+ * @throws ConfigError if the key or its nearest known key looks like a protection, and the value
+ * does not turn it off
+ */
+export function refuseUnknownProtection(place: Place, key: string, value: string): void {
+  const similar = similarKey(key);
+  const [, meaning] =
+    PROTECTIVE_WORDS.find(([pattern]) => pattern.test(key) || pattern.test(similar ?? "")) ?? [];
+  const isOff = value === "" || value.toLowerCase() === "none" || !isOn(value);
+  if (meaning === undefined || isOff || HARMLESS.test(key)) return;
+
+  const hint = similar === null ? "" : ` Did you mean ${similar}?`;
+  const problem =
+    `the unknown key ${key} seems to set ${meaning}, and ignoring it might admit somebody whom ` +
+    `you want to keep out.${hint} Correct the line, or remove it to start without it.`;
+  throw new ConfigError(place, key, "…", "no such line", problem);
+}
 
 /** @throws ConfigError if the line requests protection that is not supported */
 export function refuseUnsupportedProtection(place: Place, key: string, value: string): void {
