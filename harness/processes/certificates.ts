@@ -14,6 +14,9 @@ export interface IssueOptions {
   /** The subject alternative names, as `DNS:…,IP:…`. Default: none. */
   readonly hosts?: string;
 
+  /** The extended key usage. Default: none, which allows both. */
+  readonly purpose?: "serverAuth" | "clientAuth";
+
   /** How long the certificate is valid; with 0 it has already expired. Default 30. */
   readonly days?: number;
 }
@@ -53,12 +56,11 @@ export class Authority {
   }
 
   /** Creates NAME.crt, NAME.key and NAME.pem (both together); returns the path of the last. */
-  issue(name: string, subject: string, { hosts, days = 30 }: IssueOptions = {}): string {
+  issue(name: string, subject: string, { hosts, purpose, days = 30 }: IssueOptions = {}): string {
     this.#run("req", ...NEW_KEY, "-keyout", `${name}.key`, "-out", `${name}.csr`, "-subj", subject);
-    writeFileSync(
-      this.#file(`${name}.ext`),
-      hosts === undefined ? "" : `subjectAltName=${hosts}\n`,
-    );
+    const names = hosts === undefined ? "" : `subjectAltName=${hosts}\n`;
+    const usage = purpose === undefined ? "" : `extendedKeyUsage=${purpose}\n`;
+    writeFileSync(this.#file(`${name}.ext`), names + usage);
 
     const signer = ["-CA", `${this.name}.pem`, "-CAkey", `${this.name}.key`, "-CAcreateserial"];
     const options = [

@@ -4,6 +4,7 @@
  */
 import { connect, isIP, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
+import { PATIENT_CONNECT } from "../common/protocol/connect-options.ts";
 
 /** Returns the whole answer. Rejects if the connection fails, or is silent for `timeoutMs`. */
 export function askFourLetterWord(
@@ -15,7 +16,10 @@ export function askFourLetterWord(
 ): Promise<string> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
-    const socket = tls === undefined ? connect({ host, port }) : connectWithTls(host, port, tls);
+    const socket =
+      tls === undefined
+        ? connect({ ...PATIENT_CONNECT, host, port })
+        : connectWithTls(host, port, tls);
     socket.setTimeout(timeoutMs, () =>
       socket.destroy(new Error(`nothing arrived within ${timeoutMs} ms`)),
     );
@@ -33,7 +37,7 @@ function connectWithTls(host: string, port: number, tls: ConnectionOptions): Soc
 
   return process
     .getBuiltinModule("node:tls")
-    .connect({ rejectUnauthorized: true, ...servername, ...tls, host, port });
+    .connect({ rejectUnauthorized: true, ...PATIENT_CONNECT, ...servername, ...tls, host, port });
 }
 
 /**

@@ -71,11 +71,19 @@ export function transportsFor(
       members()
         .flatMap(endpointsOf)
         .map(({ host }) => host);
+
+    // If both directions read the same files, one of them logs what happens to those.
+    const sharesStores =
+      quorumTls.clientKeyStoreLocation === null && quorumTls.serverTrustStoreLocation === null;
+    const outgoingLogger = sharesStores ? () => {} : logger;
+
     quorum = new TlsTransport({
       context: openContext(quorumTls, "ssl.quorum.", logger),
-      settings: { ...quorumTls, clientAuth: "need" },
+      settings: quorumTls,
       accepts: portUnification ? "both" : "tls",
-      connects: sslQuorum ? "tls" : "plain",
+      connects: sslQuorum
+        ? openContext(quorumTls, "ssl.quorum.", outgoingLogger, "client")
+        : "plain",
       acceptedHosts: verifiesHost ? memberHosts : null,
       logger,
       portName: "ports for servers",

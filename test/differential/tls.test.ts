@@ -192,7 +192,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
     context,
     settings,
     accepts: "tls",
-    connects: "tls",
+    connects: context,
     acceptedHosts: null,
     logger: () => {},
     portName: "",

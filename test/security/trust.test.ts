@@ -295,6 +295,33 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     },
   );
 
+  test.each(Object.entries({ ...CLIENT_PORTS, ...SERVER_PORTS, "the AdminServer": adminServer }))(
+    "%s trusts only server.trustStore, if that is set",
+    async (_, admits) => {
+      const settings = { "server.trustStore.location": "own.pem" };
+      expect(await admits(settings, peer("sibling"))).toBe(true);
+      expect(await admits(settings, peer("good"))).toBe(false);
+    },
+  );
+
+  test.each(Object.entries(CALLERS))(
+    "%s shows the certificate of client.keyStore, and ignores server.trustStore",
+    async (_, admits) => {
+      const ca = readFileSync(file("trusted.pem"));
+      const demanding = { ...peer("good"), ca, requestCert: true, maxVersion: "TLSv1.2" } as const;
+      const settings = { "server.trustStore.location": "own.pem" };
+      const withKeys = { ...settings, "client.keyStore.location": "good.pem" };
+      expect(await admits(withKeys, demanding)).toBe(true);
+      expect(await admits(withKeys, peer("sibling"))).toBe(false);
+    },
+  );
+
+  test.each(Object.entries(SERVER_PORTS))("%s obeys clientAuth", async (_, admits) => {
+    expect(await admits({ clientAuth: "none" }, {})).toBe(true);
+    expect(await admits({ clientAuth: "want" }, {})).toBe(true);
+    expect(await admits({ clientAuth: "want" }, peer("sibling"))).toBe(false);
+  });
+
   test.each(Object.entries(CLIENT_PORTS))(
     "%s obeys clientAuth and clientHostnameVerification",
     async (_, admits) => {

@@ -170,6 +170,7 @@ function readStores(config: ServerConfig, prefix: TlsPrefix, found: FilesCheck):
     found.differs.push(`${message}.`),
   );
   context.close();
+  if (prefix === "ssl.quorum.") new LiveContext(settings, prefix, () => {}, "client").close();
 
   const { cert, ca } = context.options;
   if (cert === undefined) return;

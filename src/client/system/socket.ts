@@ -4,6 +4,7 @@
  */
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import type { ConnectionOptions } from "node:tls";
+import { PATIENT_CONNECT } from "../../common/protocol/connect-options.ts";
 import { type ClientSocketId, formatAddress, type ServerAddress } from "../io.ts";
 import { Addresses } from "./addresses.ts";
 
@@ -68,7 +69,8 @@ export class Sockets {
   }
 
   #socketTo({ host, port }: ServerAddress, lookup: LookupFunction): Socket {
-    if (this.#tls === undefined) return connect({ host, port, lookup, noDelay: true });
+    const common = { ...PATIENT_CONNECT, lookup };
+    if (this.#tls === undefined) return connect({ ...common, host, port, noDelay: true });
 
     // Server Name Indication takes only names, not addresses.
     const servername = isIP(host) === 0 ? { servername: host } : {};
@@ -77,7 +79,7 @@ export class Sockets {
     // default.
     return process
       .getBuiltinModule("node:tls")
-      .connect({ rejectUnauthorized: true, lookup, ...servername, ...this.#tls, host, port })
+      .connect({ rejectUnauthorized: true, ...common, ...servername, ...this.#tls, host, port })
       .setNoDelay(true);
   }
 

@@ -5,6 +5,7 @@
  */
 import type { Server, Socket } from "node:net";
 import type { ListenPort, TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import { PATIENT_CONNECT } from "../../common/protocol/connect-options.ts";
 import { lookUpServer } from "./name-cache.ts";
 import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-receive-buffer.ts";
 
@@ -43,7 +44,7 @@ export const plain: Transport = {
     const socket = sharedBufferSocket(onData);
     socket.setNoDelay(true);
     socket.once("connect", ready);
-    return socket.connect({ host, port, lookup: lookUpServer });
+    return socket.connect({ ...PATIENT_CONNECT, host, port, lookup: lookUpServer });
   },
 };
 

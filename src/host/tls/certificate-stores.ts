@@ -8,9 +8,10 @@ import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
-import { identityInJks, isJks, trustedInJks } from "./jks.ts";
+import { identitiesInJks, isJks, trustedInJks } from "./jks.ts";
 import { trustAnchorsOf } from "./peer-certificate.ts";
-import { identityInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
+import { identitiesInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
+import { dateRefusal, isMeantFor, parseCertificate, type TlsRole } from "./x509.ts";
 
 export interface Certificates {
   readonly options: SecureContextOptions;
@@ -32,11 +33,47 @@ const REVOCATION_LIST = /-----BEGIN X509 CRL-----[^-]+-----END X509 CRL-----/g;
 /** Reads a file. `key` is the setting that names it, for messages. */
 type ReadStore = (file: string, key: string) => Buffer;
 
+/** A store, and the start of the names of its settings, such as `ssl.keyStore`. */
+interface Store {
+  readonly setting: string;
+  readonly location: string | null;
+  readonly password: string | null;
+  readonly passwordPath: string | null;
+}
+
+/**
+ * The stores for one role. Each role can replace one of the shared stores (ZOOKEEPER-5070): a
+ * client its key store, and a server its trust store.
+ */
+function storesOf(settings: TlsSettings, prefix: TlsPrefix, role: TlsRole) {
+  const store = (
+    field: "keyStore" | "trustStore" | "clientKeyStore" | "serverTrustStore",
+    name: string = field,
+  ): Store => ({
+    setting: `${prefix}${name}`,
+    location: settings[`${field}Location`],
+    password: settings[`${field}Password`],
+    passwordPath: settings[`${field}PasswordPath`],
+  });
+
+  const hasOwnKeys = role === "client" && settings.clientKeyStoreLocation !== null;
+  const hasOwnTrust = role === "server" && settings.serverTrustStoreLocation !== null;
+  return {
+    keyStore: hasOwnKeys ? store("clientKeyStore", "client.keyStore") : store("keyStore"),
+    trustStore: hasOwnTrust ? store("serverTrustStore", "server.trustStore") : store("trustStore"),
+  };
+}
+
 /**
  * Only the trust store decides who is trusted; without one, nobody is.
+ * @param role whether this side accepts the connections (server) or opens them (client)
  * @throws StartError
  */
-export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Certificates {
+export function readCertificates(
+  settings: TlsSettings,
+  prefix: TlsPrefix,
+  role: TlsRole = "server",
+): Certificates {
   const files: string[] = [];
   const read: ReadStore = (file, key) => {
     files.push(file);
@@ -46,38 +83,30 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
       throw unusable(file, key, (error as Error).message, error);
     }
   };
-  const readPassword = (value: string | null, file: string | null, key: string): string | null => {
-    if (file === null) return value;
-    const text = read(file, key).toString("utf8");
+  const passwordOf = ({ setting, password, passwordPath }: Store): string | null => {
+    if (passwordPath === null) return password;
+    const text = read(passwordPath, `${setting}.passwordPath`).toString("utf8");
     return text.replace(/\r?\n$/, "");
   };
 
-  const { keyStoreLocation, trustStoreLocation } = settings;
-  const passphrase = readPassword(
-    settings.keyStorePassword,
-    settings.keyStorePasswordPath,
-    `${prefix}keyStore.passwordPath`,
-  );
+  const { keyStore, trustStore } = storesOf(settings, prefix, role);
+  const passphrase = passwordOf(keyStore);
 
   // Without `ca`, Node would trust the authorities that browsers trust.
   const options: SecureContextOptions = { ca: [], ...(passphrase === null ? {} : { passphrase }) };
 
-  if (keyStoreLocation !== null) {
-    const key = `${prefix}keyStore.location`;
-    const bytes = read(keyStoreLocation, key);
-    Object.assign(options, identityIn(bytes, passphrase ?? "", keyStoreLocation, key));
+  if (keyStore.location !== null) {
+    const key = `${keyStore.setting}.location`;
+    const bytes = read(keyStore.location, key);
+    Object.assign(options, identityIn(bytes, passphrase ?? "", keyStore.location, key, role));
   }
 
   let listsInTrustStore: readonly string[] = [];
-  if (trustStoreLocation !== null) {
-    const key = `${prefix}trustStore.location`;
-    const bytes = read(trustStoreLocation, key);
-    const password = readPassword(
-      settings.trustStorePassword,
-      settings.trustStorePasswordPath,
-      `${prefix}trustStore.passwordPath`,
-    );
-    options.ca = trustedIn(bytes, password ?? "", trustStoreLocation, key).flatMap(trustAnchorsOf);
+  if (trustStore.location !== null) {
+    const key = `${trustStore.setting}.location`;
+    const bytes = read(trustStore.location, key);
+    const password = passwordOf(trustStore) ?? "";
+    options.ca = trustedIn(bytes, password, trustStore.location, key).flatMap(trustAnchorsOf);
     listsInTrustStore = bytes.toString("latin1").match(REVOCATION_LIST) ?? [];
   }
 
@@ -90,18 +119,25 @@ export function readCertificates(settings: TlsSettings, prefix: TlsPrefix): Cert
   return { options, files };
 }
 
-/** The private key and the certificate chain in a key store, both in PEM. */
-function identityIn(bytes: Buffer, password: string, file: string, key: string) {
+/**
+ * A private key and its certificate chain from a key store, both in PEM. Of several keys, this
+ * takes one whose certificate is meant for the role, and preferably has not expired. So does Java's
+ * X509KeyManagerImpl.
+ */
+function identityIn(bytes: Buffer, password: string, file: string, key: string, role: TlsRole) {
   const lacks = whatKeyStoreLacks(bytes);
   if (lacks !== null) throw unusable(file, key, lacks);
 
   // OpenSSL finds both the private key and the certificate chain in the same text.
   if (isPem(bytes)) return { key: bytes, cert: bytes };
 
-  const parse = isJks(bytes) ? identityInJks : identityInPkcs12;
-  const identity = explainFailure(bytes, file, key, () => parse(bytes, password));
-  if (identity === null) throw unusable(file, key, "it has no private key");
-  return identity;
+  const parse = isJks(bytes) ? identitiesInJks : identitiesInPkcs12;
+  const identities = explainFailure(bytes, file, key, () => parse(bytes, password));
+  if (identities.length === 0) throw unusable(file, key, "it has no private key");
+
+  const fitting = identities.filter(({ cert }) => isMeantFor(parseCertificate(cert), role));
+  const current = fitting.find(({ cert }) => dateRefusal(parseCertificate(cert)) === null);
+  return current ?? fitting[0] ?? identities[0];
 }
 
 /** The revocation lists of the trust store and of `crlLocation`. There must be at least one. */

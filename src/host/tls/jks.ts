@@ -25,21 +25,17 @@ export function trustedInJks(file: Buffer, password: string): string[] {
 }
 
 /**
- * The first private key with its chain, in PEM; null if there is none.
+ * Each private key with its chain, in PEM.
  * @throws Error if the file or the password is wrong
  */
-export function identityInJks(
-  file: Buffer,
-  password: string,
-): { key: string; cert: string } | null {
+export function identitiesInJks(file: Buffer, password: string): { key: string; cert: string }[] {
   const { parseJks, decrypt } = library();
-  const entry = parseJks(file, password).find((candidate) => "chain" in candidate);
-  if (entry === undefined) return null;
-
-  return {
-    key: decrypt(entry.protectedPrivateKey, password),
-    cert: entry.chain.map(pemOf).join(""),
-  };
+  return parseJks(file, password)
+    .filter((entry) => "chain" in entry)
+    .map(({ protectedPrivateKey, chain }) => ({
+      key: decrypt(protectedPrivateKey, password),
+      cert: chain.map(pemOf).join(""),
+    }));
 }
 
 function pemOf({ value }: Jks.Certificate): string {

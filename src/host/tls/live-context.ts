@@ -11,6 +11,8 @@ import type { TlsSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
 import { renewalTimeOf, trustAnchorsOf } from "./peer-certificate.ts";
+import { withStandIns } from "./stand-ins.ts";
+import type { TlsRole } from "./x509.ts";
 
 /**
  * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it
@@ -37,9 +39,13 @@ type Protocol = NonNullable<SecureContextOptions["minVersion"]>;
 export class LiveContext {
   /** Options for Node's secure context: certificates, protocols and ciphers. */
   options: SecureContextOptions;
+  /** The same for a handshake whose result `certificateRefusal` judges by `options`. */
+  handshakeOptions: SecureContextOptions;
+
   readonly #settings: TlsSettings;
   readonly #prefix: TlsPrefix;
   readonly #logger: Logger;
+  readonly #role: TlsRole;
 
   /** The TLS servers that get the new certificates after a change. */
   readonly #servers: Server[] = [];
@@ -51,12 +57,17 @@ export class LiveContext {
   #renewalTimeMs = Number.POSITIVE_INFINITY;
   readonly #renewalPoll: NodeJS.Timeout;
 
-  /** @throws StartError if the certificates cannot be used */
-  constructor(settings: TlsSettings, prefix: TlsPrefix, logger: Logger) {
+  /**
+   * @param role whether the context is for incoming connections (server) or outgoing ones (client)
+   * @throws StartError if the certificates cannot be used
+   */
+  constructor(settings: TlsSettings, prefix: TlsPrefix, logger: Logger, role: TlsRole = "server") {
+    this.#role = role;
     this.#settings = settings;
     this.#prefix = prefix;
     this.#logger = logger;
     this.options = this.#read();
+    this.handshakeOptions = withStandIns(this.options);
 
     // The time is polled, because a timer would not notice that the clock has been set.
     this.#renewalPoll = setInterval(() => this.#renewAuthorities(), POLL_INTERVAL_MS).unref();
@@ -69,7 +80,7 @@ export class LiveContext {
   }
 
   #configure(server: Server & { _sharedCreds?: SecureContext }): void {
-    server.setSecureContext(this.options);
+    server.setSecureContext(this.handshakeOptions);
 
     // Node's servers drop this option, so it is set through their internals. Should those change,
     // fewer certificates are accepted, never more.
@@ -94,7 +105,7 @@ export class LiveContext {
 
   #reload(): void {
     try {
-      this.options = this.#read();
+      this.#use(this.#read());
     } catch (error) {
       const message =
         `The key store or trust store of the settings ${this.#prefix}* has changed and ` +
@@ -108,6 +119,11 @@ export class LiveContext {
     }
 
     this.#logger({ level: "info", message: `The certificates of ${this.#prefix}* were reloaded` });
+  }
+
+  #use(options: SecureContextOptions): void {
+    this.handshakeOptions = withStandIns(options);
+    this.options = options;
     for (const server of this.#servers) this.#configure(server);
   }
 
@@ -119,9 +135,8 @@ export class LiveContext {
     if (Date.now() < this.#renewalTimeMs) return;
 
     const ca = (this.options.ca as readonly string[]).flatMap(trustAnchorsOf);
-    this.options = { ...this.options, ca };
+    this.#use({ ...this.options, ca });
     this.#renewalTimeMs = renewalTimeOf(ca);
-    for (const server of this.#servers) this.#configure(server);
 
     const message =
       `A CA certificate in the trust store of ${this.#prefix}* has expired or expires soon. ` +
@@ -131,7 +146,7 @@ export class LiveContext {
 
   /** Reads and checks the files, and watches them from now on. */
   #read(): SecureContextOptions {
-    const { options, files } = readCertificates(this.#settings, this.#prefix);
+    const { options, files } = readCertificates(this.#settings, this.#prefix, this.#role);
 
     const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } =
       process.getBuiltinModule("node:crypto").constants;

@@ -34,7 +34,7 @@ test.skipIf(!openssl)(
       context,
       settings,
       accepts: "tls",
-      connects: "tls",
+      connects: context,
       acceptedHosts: null,
       logger,
       portName: "client port",
@@ -80,8 +80,9 @@ test.skipIf(!openssl)(
     const refusals = told.flatMap(
       (message) => message.split('its certificate for "home" is refused: ')[1] ?? [],
     );
-    // The code for an unknown issuer depends on the version of OpenSSL.
-    expect(refusals).toEqual(["CERT_HAS_EXPIRED", expect.stringMatching(/^[A-Z_]+$/)]);
+    // The reason for an unknown issuer depends on the version of OpenSSL.
+    const unknownIssuer = expect.stringMatching(/^[A-Z_]+$|has not been signed by that CA/);
+    expect(refusals).toEqual(["CERT_HAS_EXPIRED", unknownIssuer]);
 
     vi.setSystemTime(Date.now() - 86_400_000);
     onTestFinished(() => void vi.useRealTimers());

@@ -2,47 +2,37 @@
  * Decides whether the other side's certificate is trusted, for connections in both directions. The
  * same trust store must admit the same peers as in Apache ZooKeeper, but OpenSSL and Java
  * (PKIXValidator) differ in details. So this file corrects OpenSSL at two points: `trustAnchorsOf`
- * adapts the trusted certificates before OpenSSL gets them, and `certificateRefusal` accepts some
- * certificates that OpenSSL has refused.
+ * adapts the trusted certificates before OpenSSL gets them, and `certificateRefusal` revises its
+ * verdict after the handshake.
  */
 import type { X509Certificate } from "node:crypto";
-import type { SecureContextOptions, TLSSocket } from "node:tls";
-import { DerTag, derChild, derChildren, oidText, readDer } from "../../server/auth/der.ts";
-
-/** Extended key usages (RFC 5280, 4.2.1.12). */
-const USAGES = { server: "1.3.6.1.5.5.7.3.1", client: "1.3.6.1.5.5.7.3.2" };
-
-/** The DER tag of a certificate's list of extensions. */
-const EXTENSIONS_TAG = 0xa3;
-
-// The OIDs of extensions.
-const BASIC_CONSTRAINTS = "2.5.29.19";
-const KEY_USAGE = "2.5.29.15";
-const NETSCAPE_TYPE = "2.16.840.1.113730.1.1";
-const NAME_CONSTRAINTS = "2.5.29.30";
-
-/** The bit of the extension keyUsage that allows a key to sign certificates. */
-const KEY_CERT_SIGN = 0x04;
+import type { DetailedPeerCertificate, SecureContextOptions, TLSSocket } from "node:tls";
+import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
+import { pathRefusal, policyRefusal } from "./certificate-path.ts";
+import {
+  dateRefusal,
+  Extension,
+  extensionsOf,
+  hasBit,
+  isAuthority,
+  KeyUsage,
+  parseCertificate,
+  type TlsRole,
+} from "./x509.ts";
 
 /** What `openssl x509 -addreject anyExtendedKeyUsage` appends to a certificate. */
 const REJECTED_FOR_ANY_USE = Buffer.from("3008a0060604551d2500", "hex");
 
-/**
- * OpenSSL's error for a certificate with its issuer's name, unless it finds another problem later,
- * such as the date.
- */
-const SELF_SIGNED = "DEPTH_ZERO_SELF_SIGNED_CERT";
+/** Java's limit on the certificates that a peer presents (jdk.tls.maxCertificateChainLength). */
+const MAX_CHAIN_LENGTH = 8;
 
 /** An authority is replaced by a copy that does not expire this long before it would. */
 const RENEWAL_MARGIN_MS = 60_000;
 
-const parsed = (certificate: string | Buffer): X509Certificate =>
-  new (process.getBuiltinModule("node:crypto").X509Certificate)(certificate);
-
 /** The PEM that OpenSSL gets for one certificate of the trust store; none if it cannot be read. */
 export function trustAnchorsOf(pem: string): string[] {
   try {
-    const certificate = parsed(pem);
+    const certificate = parseCertificate(pem);
     if (isAuthority(certificate)) return [withoutExpiry(certificate)];
     return [claimsToSign(certificate) ? unableToSign(certificate) : certificate.toString()];
   } catch {
@@ -53,51 +43,81 @@ export function trustAnchorsOf(pem: string): string[] {
 /**
  * @param options those of the socket, whose `ca` comes from `trustAnchorsOf`
  * @param peer whether the other side is the server or the client of the handshake
- * @returns OpenSSL's code for why the certificate is refused; null if it is trusted
+ * @returns why the certificate is refused, as OpenSSL's code or in words; null if it is trusted
  */
 export function certificateRefusal(
   socket: TLSSocket,
   { ca, crl }: SecureContextOptions,
-  peer: keyof typeof USAGES,
+  peer: TlsRole,
 ): string | null {
-  if (socket.authorized) return null;
+  const error = socket.authorized ? null : String(socket.authorizationError);
+  const presented = presentedChain(socket);
+  const own = presented[0];
+  if (own === undefined) return error ?? "it showed no certificate";
 
-  const error = String(socket.authorizationError);
-  const raw = socket.getPeerCertificate()?.raw;
-  // The exceptions below could bypass revocation lists, which only OpenSSL checks.
-  if (raw === undefined || crl !== undefined) return error;
+  try {
+    const trusted = parsedTrustStore(ca as readonly string[]);
+    const isTrusted = (der: Buffer | undefined) => trusted.some(({ raw }) => der?.equals(raw));
 
-  const certificate = parsed(raw);
-  const trusted = (ca as readonly string[]).map(parsed);
+    // The usual case parses nothing more: OpenSSL is content, and Java would ask for no more.
+    const usageRefusal = keyUsageRefusal(socket, own, peer);
+    const isSimple = isTrusted(presented[1]) && !extensionsOf(own).has(Extension.policyConstraints);
+    if (error === null && usageRefusal === null && isSimple) return null;
 
-  // An issuer with name constraints does not count, because only OpenSSL checks those.
-  const isSignedBy = (issuer: X509Certificate): boolean =>
-    issuer.subject === certificate.issuer &&
-    isAuthority(issuer) &&
-    !extensionsOf(issuer).has(NAME_CONSTRAINTS) &&
-    certificate.verify(issuer.publicKey);
+    // Java trusts a certificate that is itself in the trust store.
+    const chain = presented.map(parseCertificate);
+    const refusal = isTrusted(own)
+      ? dateRefusal(chain[0]!)
+      : ((error && pathRefusal(chain, trusted, peer, inWords(error))) ??
+        policyRefusal(chain, trusted) ??
+        usageRefusal);
 
-  // Java trusts a certificate that is itself in the trust store. It also trusts one that an
-  // authority has signed under the authority's own name, which OpenSSL takes for self-signed.
-  const isListed = trusted.some((anchor) => anchor.raw.equals(raw));
-  const isTrusted = isListed || (error === SELF_SIGNED && trusted.some(isSignedBy));
-  if (!isTrusted) return error;
+    // Only OpenSSL checks revocation lists, so with them its refusal is final.
+    return crl === undefined ? refusal : (refusal ?? (error && inWords(error)));
+  } catch {
+    return error ?? "it is malformed";
+  }
+}
 
-  // The comparisons are negated, so that a date that cannot be parsed causes a refusal.
-  if (!(Date.now() <= Date.parse(certificate.validTo))) return "CERT_HAS_EXPIRED";
-  if (!(Date.now() >= Date.parse(certificate.validFrom))) return "CERT_NOT_YET_VALID";
+/** Why OpenSSL may find that a signature does not fit. */
+export const WRONG_ISSUER =
+  "it names a trusted CA as its issuer, but has not been signed by that CA; if several CAs have " +
+  "this name, issue certificates with key identifiers";
 
-  const hasOtherPurpose = !isListed && certificate.keyUsage?.includes(USAGES[peer]) === false;
-  return hasOtherPurpose ? "INVALID_PURPOSE" : null;
+function inWords(error: string): string {
+  return error === "CERT_SIGNATURE_FAILURE" ? WRONG_ISSUER : error;
+}
+
+const parsedTrustStores = new WeakMap<readonly string[], readonly X509Certificate[]>();
+
+function parsedTrustStore(ca: readonly string[]): readonly X509Certificate[] {
+  if (!parsedTrustStores.has(ca)) parsedTrustStores.set(ca, ca.map(parseCertificate));
+  return parsedTrustStores.get(ca)!;
+}
+
+/** The peer's certificate and its issuers, in DER. Nobody has verified these issuers. */
+function presentedChain(socket: TLSSocket): Buffer[] {
+  const chain = new Set<DetailedPeerCertificate>();
+
+  // A root is its own issuer.
+  let next: DetailedPeerCertificate | undefined = socket.getPeerCertificate(true);
+  while (next?.raw !== undefined && !chain.has(next) && chain.size < MAX_CHAIN_LENGTH) {
+    chain.add(next);
+    next = next.issuerCertificate;
+  }
+
+  return [...chain].map(({ raw }) => raw);
 }
 
 /**
- * Whether the certificate may sign others. X.509 version 1 has no extension that says so; there, a
- * certificate that has signed itself is an authority.
+ * The key must be allowed to do what it did in the handshake (Java's EndEntityChecker). OpenSSL is
+ * content with any usage that some kind of handshake needs.
  */
-function isAuthority(certificate: X509Certificate): boolean {
-  const isVersion1 = derChildren(derChild(readDer(certificate.raw), 0))[0]?.tag !== DerTag.context0;
-  return certificate.ca || (isVersion1 && certificate.verify(certificate.publicKey));
+function keyUsageRefusal(socket: TLSSocket, der: Buffer, peer: TlsRole): string | null {
+  const hasDecrypted = peer === "server" && socket.getCipher().standardName.startsWith("TLS_RSA_");
+  const usage = hasDecrypted ? "keyEncipherment" : "digitalSignature";
+  const isAllowed = hasBit(der, Extension.keyUsage, KeyUsage[usage]) ?? true;
+  return isAllowed ? null : `its key usage lacks ${usage}`;
 }
 
 /**
@@ -105,29 +125,15 @@ function isAuthority(certificate: X509Certificate): boolean {
  * basicConstraints, it is content with keyCertSign or a Netscape type. The owner of such a
  * certificate could then take any name.
  */
-function claimsToSign(certificate: X509Certificate): boolean {
-  const extensions = extensionsOf(certificate);
+function claimsToSign({ raw, subject, issuer }: X509Certificate): boolean {
+  const extensions = extensionsOf(raw);
 
   // OpenSSL takes a version 1 certificate for a root without verifying that it has signed itself.
-  if (extensions.size === 0) return certificate.subject === certificate.issuer;
-  if (extensions.has(BASIC_CONSTRAINTS)) return false;
+  if (extensions.size === 0) return subject === issuer;
+  if (extensions.has(Extension.basicConstraints)) return false;
 
-  const usage = extensions.get(KEY_USAGE);
-  return usage === undefined
-    ? extensions.has(NETSCAPE_TYPE)
-    : (readDer(usage).content[1]! & KEY_CERT_SIGN) !== 0;
-}
-
-/** The values of a certificate's extensions, by OID. */
-function extensionsOf({ raw }: X509Certificate): Map<string, Buffer> {
-  const list = derChildren(derChild(readDer(raw), 0)).find(({ tag }) => tag === EXTENSIONS_TAG);
-  const extensions = list === undefined ? [] : derChildren(derChild(list, 0));
-  return new Map(
-    extensions.map((extension) => [
-      oidText(derChild(extension, 0)),
-      derChildren(extension).at(-1)!.content,
-    ]),
-  );
+  const maySign = hasBit(raw, Extension.keyUsage, KeyUsage.keyCertSign);
+  return maySign ?? extensions.has(Extension.netscapeType);
 }
 
 /**
@@ -146,7 +152,7 @@ function unableToSign({ raw }: X509Certificate): string {
  * is about to expire. In ms since 1970; infinite if there is no such time.
  */
 export function renewalTimeOf(anchors: readonly string[]): number {
-  const authorities = anchors.map(parsed).filter(isAuthority);
+  const authorities = anchors.map(parseCertificate).filter(isAuthority);
   return Math.min(...authorities.map(({ validTo }) => Date.parse(validTo))) - RENEWAL_MARGIN_MS;
 }
 
@@ -174,5 +180,5 @@ function withoutExpiry(authority: X509Certificate): string {
     const { tag, content } = derChild(validity, index);
     content.write(tag === DerTag.generalizedTime ? time : time.slice(2));
   }
-  return parsed(copy).toString();
+  return parseCertificate(copy).toString();
 }

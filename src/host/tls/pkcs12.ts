@@ -6,6 +6,7 @@
  * Node's option `pfx` is no substitute: it refuses files without a key, and it trusts every
  * authority in a key store.
  */
+import type { X509Certificate } from "node:crypto";
 import { createRequire } from "node:module";
 import type * as Forge from "node-forge";
 import {
@@ -17,6 +18,7 @@ import {
   oidText,
   readDer,
 } from "../../server/auth/der.ts";
+import { parseCertificate } from "./x509.ts";
 
 const Oid = {
   data: "1.2.840.113549.1.7.1",
@@ -65,40 +67,51 @@ export function trustedInPkcs12(file: Buffer, password: string): string[] {
 }
 
 /**
- * The first private key of a key store and all certificates in PEM, beginning with the certificate
- * of that key; null if there is no key.
+ * Each private key of a key store in PEM, with its certificate chain. A key without a certificate
+ * is left out.
  * @throws Error if the file or the password is wrong, OldEncryptionError
  */
-export function identityInPkcs12(
+export function identitiesInPkcs12(
   file: Buffer,
   password: string,
-): { key: string; cert: string } | null {
-  const { createPrivateKey, X509Certificate } = process.getBuiltinModule("node:crypto");
+): { key: string; cert: string }[] {
+  const { createPrivateKey } = process.getBuiltinModule("node:crypto");
   const bags = bagsIn(file, password);
-  const keyBag = bags.find(
+  const keyBags = bags.filter(
     (bag) => typeOf(bag) === Oid.keyBag || typeOf(bag) === Oid.encryptedKeyBag,
   );
-  if (keyBag === undefined) return null;
+  if (keyBags.length > 0) checkMac(file, password);
 
-  checkMac(file, password);
-  // Node decrypts the key, if its bag is encrypted.
-  const { content } = derChild(keyBag, 1, DerTag.context0);
-  const key = createPrivateKey({
-    key: content,
-    format: "der",
-    type: "pkcs8",
-    passphrase: password,
+  const certificates = [...new Set(bags.flatMap(certificateIn))].map(parseCertificate);
+  return keyBags.flatMap((bag) => {
+    // Node decrypts the key, if its bag is encrypted.
+    const { content } = derChild(bag, 1, DerTag.context0);
+    const key = createPrivateKey({
+      key: content,
+      format: "der",
+      type: "pkcs8",
+      passphrase: password,
+    });
+
+    // Several certificates may share one key.
+    return certificates
+      .filter((certificate) => certificate.checkPrivateKey(key))
+      .map((own) => ({
+        key: key.export({ format: "pem", type: "pkcs8" }).toString(),
+        cert: chainOf(own, certificates).join(""),
+      }));
   });
+}
 
-  const certificates = bags.flatMap(certificateIn);
-  const own = certificates.filter((certificate) =>
-    new X509Certificate(certificate).checkPrivateKey(key),
-  );
-
-  return {
-    key: key.export({ format: "pem", type: "pkcs8" }).toString(),
-    cert: [...new Set([...own, ...certificates])].join(""),
-  };
+/** The certificate and its issuers, as far as they are among `others`. */
+function chainOf(own: X509Certificate, others: readonly X509Certificate[]): X509Certificate[] {
+  const chain = [own];
+  for (;;) {
+    const last = chain.at(-1)!;
+    const issuer = others.find((other) => !chain.includes(other) && last.verify(other.publicKey));
+    if (issuer === undefined) return chain;
+    chain.push(issuer);
+  }
 }
 
 /**

@@ -27,7 +27,7 @@ test.skipIf(!openssl)(
       context,
       settings,
       accepts: "both",
-      connects: "tls",
+      connects: context,
       acceptedHosts: null,
       logger,
     } as const;
@@ -81,7 +81,7 @@ test.skipIf(!openssl)(
       context,
       settings,
       accepts: "tls",
-      connects: "tls",
+      connects: context,
       logger,
       portName: "port for servers",
     } as const;
@@ -131,7 +131,7 @@ async function listeningServer() {
     context,
     settings,
     accepts: "both",
-    connects: "tls",
+    connects: context,
     acceptedHosts: null,
     logger,
     portName: "port",

@@ -8,6 +8,7 @@ import type { Server, Socket } from "node:net";
 import type { PeerCertificate, TLSSocket, Server as TlsServer } from "node:tls";
 import type { Logger } from "../../common/io/environment.ts";
 import type { TlsPeer } from "../../common/io/inputs-and-effects.ts";
+import { PATIENT_CONNECT } from "../../common/protocol/connect-options.ts";
 import { TimeSlice } from "../../common/time-slice.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { environment } from "../environment.ts";
@@ -24,7 +25,7 @@ import {
 } from "../net/transport.ts";
 import { fitsNameOf, hostMismatch } from "./host-names.ts";
 import type { LiveContext } from "./live-context.ts";
-import { certificateRefusal } from "./peer-certificate.ts";
+import { certificateRefusal, WRONG_ISSUER } from "./peer-certificate.ts";
 
 const HANDSHAKE_TIMEOUT_MS = 10_000;
 
@@ -36,6 +37,7 @@ const HOST_REMEDY =
   "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
 
 export interface TlsTransportOptions {
+  /** The certificates for incoming connections. */
   readonly context: LiveContext;
   readonly settings: TlsSettings;
   /**
@@ -43,8 +45,8 @@ export interface TlsTransportOptions {
    * byte.
    */
   readonly accepts: "tls" | "both";
-  /** Whether outgoing connections use TLS. */
-  readonly connects: "tls" | "plain";
+  /** The certificates for outgoing connections, or "plain" if those do not use TLS. */
+  readonly connects: LiveContext | "plain";
   /**
    * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that
    * resolves to it: one of these hosts, or the name from reverse DNS. null: any trusted certificate
@@ -75,7 +77,10 @@ export class TlsTransport implements Transport {
   }
 
   /** Logs why a handshake with another server failed, but not the same reason at every attempt. */
-  #logFailure(server: string, { message: reason, code }: NodeJS.ErrnoException): void {
+  #logFailure(server: string, error: NodeJS.ErrnoException): void {
+    const { code, message } = error;
+    const reason = isBadSignature(error) ? `its certificate is refused: ${WRONG_ISSUER}` : message;
+
     // An error such as ECONNREFUSED means that the server is down, which is no problem of TLS.
     const isSystemError = code?.startsWith("E") === true && !code.startsWith("ERR_");
     if (isSystemError) return;
@@ -165,13 +170,14 @@ export class TlsTransport implements Transport {
   }
 
   connect(host: string, port: number, ready: () => void, onData: OnData): Socket {
-    const { connects, context, settings } = this.#options;
-    if (connects === "plain") return plain.connect(host, port, ready, onData);
+    const { connects: context, settings } = this.#options;
+    if (context === "plain") return plain.connect(host, port, ready, onData);
 
     const { connect } = process.getBuiltinModule("node:tls");
     const { isIP } = process.getBuiltinModule("node:net");
     const socket: TLSSocket = connect({
-      ...context.options,
+      ...context.handshakeOptions,
+      ...PATIENT_CONNECT,
       host,
       port,
       lookup: lookUpServer,
@@ -445,6 +451,11 @@ function explained(error: Error & { code?: string }): string {
     case "ERR_SSL_NO_SHARED_CIPHER":
       return "it has no cipher in common with this server";
     default:
-      return error.message;
+      return isBadSignature(error) ? `its certificate is refused: ${WRONG_ISSUER}` : error.message;
   }
+}
+
+/** Whether a handshake has broken off because of a signature in the peer's chain. */
+function isBadSignature({ message }: Error): boolean {
+  return /ASN1_item_verify|RSA_padding_check|rsa_ossl_public_decrypt|asn1 encoding/.test(message);
 }

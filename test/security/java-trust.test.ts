@@ -1,0 +1,228 @@
+/**
+ * Asks both a JVM and our TLS transport about generated certificates, for incoming and for outgoing
+ * connections. We may never trust what Java refuses. We may refuse what Java trusts only for a
+ * reason in docs/deviations.md, and the log must give that reason.
+ *
+ * To replay a failure: `TEST_SEED=… npx vitest run test/security/java-trust`.
+ */
+import type { X509Certificate } from "node:crypto";
+import { once } from "node:events";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  type AddressInfo,
+  connect as connectPlain,
+  createServer as createRelay,
+  type Server,
+  type Socket,
+} from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout } from "node:timers/promises";
+import { connect, createServer } from "node:tls";
+import { execa } from "execa";
+import fc from "fast-check";
+import { afterAll, expect, test } from "vitest";
+import { javaCompiler, unless } from "../../harness/processes/installed.ts";
+import { LiveContext } from "../../src/host/tls/live-context.ts";
+import { TlsTransport } from "../../src/host/tls/tls-transport.ts";
+import type { TlsRole } from "../../src/host/tls/x509.ts";
+import { DEFAULTS } from "../../src/server/config/keys/config-keys.ts";
+import {
+  buildChain,
+  type Chain,
+  type ChainCase,
+  chainCases,
+  forgeryUnderCrossSigning,
+  type Oddity,
+} from "./generated-chains.ts";
+
+const SEED = Number(process.env["TEST_SEED"] ?? 1);
+const CASES = 400;
+const HOST = "127.0.0.1";
+const TRUSTED = "trusted";
+const ignore = () => {};
+
+/** Why we refuse some chains that Java trusts, and how the log says so. */
+const DOCUMENTED: Partial<Record<Oddity, RegExp>> = {
+  "is signed with SHA-1": /signature .* is too weak/,
+  "has an RSA key of 1024 bits": /key has 1024 bits/,
+  "has an RSA key of 512 bits": /key has 512 bits/,
+  "has the name of its issuer": /issue certificates with key identifiers/,
+  // Java applies the following only to some certificates of a chain, and we apply them to all.
+  "has version 1": /may not sign certificates/,
+  "has expired": /CERT_HAS_EXPIRED/,
+  "is not valid yet": /CERT_NOT_YET_VALID/,
+  "has a path length of 0": /PATH_LENGTH_EXCEEDED/,
+  "is only for servers": /extended key usage lacks clientAuth/,
+  "is only for clients": /extended key usage lacks serverAuth/,
+  "has an unknown critical extension": /has the extension 1.2.3.4/,
+  "permits only other names": /has the extension 2.5.29.30/,
+  "permits the peer's name": /has the extension 2.5.29.30/,
+};
+
+const directory = mkdtempSync(join(tmpdir(), "zoetrope-java-trust-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+
+const keyOf = ({ key }: Chain) => key.export({ type: "pkcs8", format: "pem" }).toString();
+
+const CORRECT: ChainCase = {
+  peer: "client",
+  keyType: "ec",
+  intermediates: 1,
+  hasKeyIds: false,
+  oddities: [],
+  trustedDepth: 2,
+  namesake: "none",
+  presented: 2,
+  hasDecoy: false,
+};
+
+/** Combinations that are rare among the generated cases, and that were once accepted. */
+const ATTACKS: readonly ChainCase[] = [
+  { ...CORRECT, oddities: [[1, "requires a policy and has one"]], hasDecoy: true },
+  {
+    ...CORRECT,
+    oddities: [
+      [1, "requires a policy and inhibits anyPolicy"],
+      [0, "has anyPolicy"],
+    ],
+  },
+];
+
+const own = buildChain({ ...CORRECT, hasKeyIds: true });
+const settings = {
+  ...DEFAULTS.quorumTls,
+  keyStoreLocation: join(directory, "own.pem"),
+  trustStoreLocation: join(directory, "trusted.pem"),
+  hostnameVerification: false,
+};
+writeFileSync(settings.keyStoreLocation, keyOf(own) + own.presented.join(""));
+
+async function javaVerdicts(cases: readonly ChainCase[], chains: readonly Chain[]) {
+  const list = (certificates: readonly X509Certificate[]) =>
+    certificates.map(({ raw }) => raw.toString("base64")).join(",");
+  const lines = chains.map(
+    ({ presented, trusted }, at) => `${cases[at]!.peer} ${list(presented)} ${list(trusted)}\n`,
+  );
+
+  const program = join(import.meta.dirname, "JavaTrust.java");
+  const { stdout } = await execa("java", [program], { input: lines.join("") });
+  return stdout.split("\n");
+}
+
+async function listen(server: Server): Promise<number> {
+  await once(server.listen(0, HOST), "listening");
+  return (server.address() as AddressInfo).port;
+}
+
+/** A relay that lets TLS records arrive one at a time, as Java sends them and Node does not. */
+function splitRecords(port: number): Server {
+  const forward = async (from: Socket, to: Socket): Promise<void> => {
+    let bytes = Buffer.alloc(0);
+    for await (const chunk of from) {
+      bytes = Buffer.concat([bytes, chunk]);
+
+      // A record has a header of five bytes, which ends with the length of the rest.
+      while (bytes.length >= 5 && bytes.length >= 5 + bytes.readUInt16BE(3)) {
+        const length = 5 + bytes.readUInt16BE(3);
+        to.write(bytes.subarray(0, length));
+        bytes = bytes.subarray(length);
+        await setTimeout(1);
+      }
+    }
+  };
+
+  return createRelay({ noDelay: true }, (near) => {
+    const far = connectPlain({ host: HOST, port, noDelay: true });
+    const close = () => void [near.destroy(), far.destroy()];
+    Promise.race([forward(near, far), forward(far, near)]).then(close, close);
+  });
+}
+
+/** Makes a real handshake with a peer in this role. Returns "trusted", or our log's reason. */
+async function ourVerdict(chain: Chain, peer: TlsRole): Promise<string> {
+  writeFileSync(settings.trustStoreLocation, chain.trusted.join(""));
+  const context = new LiveContext(settings, "ssl.quorum.", ignore);
+  context.close();
+
+  let decide: (verdict: string) => void = ignore;
+  const verdict = new Promise<string>((resolve) => {
+    decide = resolve;
+  });
+  const transport = new TlsTransport({
+    context,
+    settings,
+    accepts: "tls",
+    connects: context,
+    acceptedHosts: null,
+    logger: ({ message }) => decide(message),
+    portName: "port",
+  });
+
+  // The peer's own OpenSSL must not object to its weak certificates.
+  const other = { key: keyOf(chain), cert: chain.presented.join(""), ca: [] };
+  const careless = { ...other, ciphers: "DEFAULT@SECLEVEL=0", rejectUnauthorized: false };
+  const trust = () => decide(TRUSTED);
+
+  const server = peer === "client" ? transport.server(trust, ignore) : createServer(careless);
+  server.on("secureConnection", (socket) => socket.on("error", ignore));
+  const relay = splitRecords(await listen(server));
+  const port = await listen(relay);
+  const socket =
+    peer === "client"
+      ? connect({ ...careless, host: HOST, port }).on("error", (error) => decide(error.message))
+      : transport.connect(HOST, port, trust, ignore);
+
+  return verdict.finally(() => {
+    socket.destroy();
+    server.close();
+    relay.close();
+  });
+}
+
+test.skipIf(!javaCompiler)(
+  `generated chains are judged as by Java (TEST_SEED=${SEED})${unless(javaCompiler, "a JDK")}`,
+  async () => {
+    // TLS 1.3 cannot sign with a key of 512 bits, so such a peer completes no handshake.
+    const canSign = ({ oddities }: ChainCase) =>
+      !oddities.some(([depth, oddity]) => depth === 0 && oddity === "has an RSA key of 512 bits");
+    const cases = fc.sample(chainCases.filter(canSign), {
+      seed: SEED,
+      numRuns: CASES,
+      unbiased: true,
+    });
+    cases.push(...ATTACKS);
+
+    const chains = cases.map(buildChain);
+    const byJava = await javaVerdicts(cases, chains);
+
+    const differences: string[] = [];
+    for (const [at, chosen] of cases.entries()) {
+      const ours = await ourVerdict(chains[at]!, chosen.peer);
+      const agrees = (ours === TRUSTED) === (byJava[at] === TRUSTED);
+
+      // Java sorts out certificates that do not belong to the chain, and we may refuse them.
+      const isDocumented =
+        chosen.oddities.some(([, oddity]) => DOCUMENTED[oddity]?.test(ours)) ||
+        (chosen.hasDecoy && ours.includes("is refused"));
+
+      if (!agrees && !isDocumented) {
+        differences.push(`${JSON.stringify(chosen)}\n  Java: ${byJava[at]}\n  we: ${ours}`);
+      }
+    }
+
+    expect(differences.join("\n")).toBe("");
+
+    // Both verdicts must be common, or the comparison shows little.
+    const share = byJava.filter((verdict) => verdict === TRUSTED).length / CASES;
+    expect(share).toBeGreaterThan(0.3);
+    expect(share).toBeLessThan(0.8);
+  },
+  180_000,
+);
+
+test("the search for an issuer ends if two authorities have signed each other", async () => {
+  for (const peer of ["client", "server"] as const) {
+    expect(await ourVerdict(forgeryUnderCrossSigning(), peer)).toContain("is refused");
+  }
+});
