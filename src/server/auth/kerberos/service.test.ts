@@ -52,6 +52,13 @@ test("the key that fits is used, whichever version the ticket or the keytab name
   expect(accept(service, keyOf(4), { version: 3 })).toContain("was made with another key");
 });
 
+test("a ticket for an alias of the account is accepted, because it has the same key", () => {
+  const key = keyOf(2);
+  const alias = { ...key, principal: "zookeeper/alias.test@HOME.TEST" };
+  expect(accept(serviceWith([key]), alias)).toBe("alice@HOME.TEST");
+  expect(accept(serviceWith([key], SERVICE), alias)).toBe("alice@HOME.TEST");
+});
+
 test("a key for another service in the same keytab is not accepted", () => {
   const other = keyOf(1, "solr/zk.test@HOME.TEST");
   const keys = [keyOf(2), other];

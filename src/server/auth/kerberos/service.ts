@@ -115,11 +115,15 @@ export class KerberosService {
   #decryptTicket(service: string, { type, version, bytes }: EncryptedData): Buffer | string {
     // Without a configured principal, this server is every service that the keytab has a key for.
     const { principal, keytab } = this.#login;
-    const serviceKeys = keytab.keys.filter(
-      (key) => key.principal === service && (principal === null || principal === service),
-    );
+    const ownKeys = keytab.keys.filter((key) => principal === null || key.principal === principal);
+    const serviceKeys = ownKeys.filter((key) => key.principal === service);
+
     if (serviceKeys.length === 0) {
-      return `a client has a ticket for ${service}, which is not this service`;
+      // The ticket may name an alias of this account, as Active Directory's often do. As in Java,
+      // the key decides. The name proves nothing, because it is outside the encrypted part.
+      const fitting = ownKeys.filter((key) => key.type === type && isSupported(key));
+      const ticket = this.#decryptWithAny(fitting, bytes);
+      return ticket ?? `a client has a ticket for ${service}, which is not this service`;
     }
 
     const candidates = serviceKeys.filter((key) => key.type === type && isSupported(key));
@@ -130,12 +134,8 @@ export class KerberosService {
       );
     }
 
-    // All keys are tried, newest first, because the versions in a keytab may be wrong: ktutil asks
-    // its user for them.
-    for (const key of candidates.toReversed()) {
-      const ticket = new UsageKey(this.#cryptography, key, Usage.ticket).decrypt(bytes);
-      if (ticket !== null) return ticket;
-    }
+    const ticket = this.#decryptWithAny(candidates, bytes);
+    if (ticket !== null) return ticket;
 
     // The version only selects the message. Some keytabs contain only its lowest 8 bits.
     const isKnown =
@@ -143,6 +143,15 @@ export class KerberosService {
     return isKnown
       ? `the ticket for ${service} was made with another key than the one in the keytab`
       : `the keytab has no key of version ${version} for ${service}`;
+  }
+
+  /** Tries all keys, newest first: the versions in a keytab may be wrong, since users type them. */
+  #decryptWithAny(keys: readonly EncryptionKey[], bytes: Buffer): Buffer | null {
+    for (const key of keys.toReversed()) {
+      const ticket = new UsageKey(this.#cryptography, key, Usage.ticket).decrypt(bytes);
+      if (ticket !== null) return ticket;
+    }
+    return null;
   }
 
   /** Remembers an encrypted authenticator. Returns false if it has been used before. */
