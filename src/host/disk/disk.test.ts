@@ -278,6 +278,16 @@ test.for(["snapshot.20000000000000", "snapshot.7fffffff00000001.gz", "log.200000
   },
 );
 
+test.for(["snapshot.fffffffffffffff6", "log.8000000000000000"])(
+  "%s does not break a listing, because no txn has a negative zxid",
+  async (file) => {
+    await perform({ type: "disk.write", area: "snap", file, offset: 0, bytes: [], sync: false });
+    const [listed] = await perform({ type: "disk.list", area: "snap" });
+
+    expect(listed).not.toHaveProperty("code");
+  },
+);
+
 test("a new log has its first bytes before it is padded", async () => {
   // This size cannot be set, so the write ends where a kill could end it.
   const log = { area: "log", file: "log.1", offset: 0, size: 2 ** 60 } as const;

@@ -44,15 +44,23 @@ export async function copyPermissions({ uid, gid, mode }: Stats, file: string): 
     .catch(() => chown(file, keepOwner, gid))
     .catch(() => {});
 
-  if ((await stat(file)).gid === gid) {
-    await chmod(file, mode & 0o777);
-    return;
-  }
-
-  // The file has another group than the original. So that nobody gains access, this group and all
+  // If the file has another group than the original, nobody may gain access. So this group and all
   // others get only the rights that both the original's group and all others had.
   const commonRights = mode & (mode >> 3) & 0o7;
-  await chmod(file, (mode & 0o700) | (commonRights << 3) | commonRights);
+  const hasSameGroup = (await stat(file)).gid === gid;
+  const rights = hasSameGroup ? mode & 0o777 : (mode & 0o700) | (commonRights << 3) | commonRights;
+
+  await chmod(file, rights).catch((error: unknown) => {
+    if (!rejectsChmod(error)) throw error;
+  });
+}
+
+/**
+ * Whether chmod has failed because of the volume. On an SMB share, for example, the options of the
+ * mount give all files the same permissions.
+ */
+export function rejectsChmod(error: unknown): boolean {
+  return ["EPERM", "EACCES", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"].includes(codeOf(error));
 }
 
 /**

@@ -54,13 +54,25 @@ export function isTemporary(name: string): boolean {
 
 /** Whether a server loses txns or a promise if it overlooks the file with this name. */
 export function isEssential(name: string): boolean {
-  return LOG_NAME.test(name) || SNAPSHOT_NAME.test(name) || EPOCH_NAME.test(name);
+  return (zxidTextOf(name) !== undefined && !hasImpossibleZxid(name)) || EPOCH_NAME.test(name);
 }
 
 /** Whether this is the name of a log or a snapshot whose zxid is too high for a number. */
 export function hasTooHighZxid(name: string): boolean {
-  const match = LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name);
-  return match !== null && parseZxid(match[1]!) === null;
+  const hex = zxidTextOf(name);
+  return hex !== undefined && !hasImpossibleZxid(name) && parseZxid(hex) === null;
+}
+
+/**
+ * Whether the name has a negative zxid, such as `snapshot.fffffffffffffff6`. No txn has one, and
+ * Apache ZooKeeper ignores such files.
+ */
+export function hasImpossibleZxid(name: string): boolean {
+  return /^[89a-f].{15}$/i.test(zxidTextOf(name) ?? "");
+}
+
+function zxidTextOf(name: string): string | undefined {
+  return (LOG_NAME.exec(name) ?? SNAPSHOT_NAME.exec(name))?.[1];
 }
 
 /** @returns null if the file is not a log */

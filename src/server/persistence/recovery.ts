@@ -36,6 +36,7 @@ import type { DiskClient } from "./disk-client.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import {
+  hasImpossibleZxid,
   isTemporary,
   type LogFile,
   logsOf,
@@ -295,10 +296,16 @@ export class Recovery {
   // ---- reading the history
 
   *#listFiles(): Job<RecoveryEvent> {
-    const { disk, mark, config } = this.#options;
+    const { disk, mark, config, logger } = this.#options;
     const snapFiles = yield* list(disk, "snap");
     const logFiles = yield* list(disk, "log");
     const dataFiles = yield* list(disk, "data");
+
+    const names = new Set([...snapFiles, ...logFiles].map((file) => file.name));
+    for (const file of [...names].filter(hasImpossibleZxid)) {
+      const message = "A file in version-2 is ignored, because no txn has the zxid in its name.";
+      logger({ level: "warn", message, data: { file } });
+    }
 
     const snapshots = snapshotsOf(snapFiles);
     this.#logs = logsOf(logFiles);

@@ -11,7 +11,7 @@ import { loadConfig } from "../../../host/config/load-config.ts";
 import { makeDirectory } from "../../../host/disk/directories.ts";
 import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
-import { copyPermissions, readIfThere } from "../../../host/disk/files.ts";
+import { copyPermissions, readIfThere, rejectsChmod } from "../../../host/disk/files.ts";
 import { environment } from "../../../host/environment.ts";
 import type { ServerPaths } from "../../../server/config/operator-advice.ts";
 import { storageConfig } from "../../../server/config/storage-config.ts";
@@ -21,6 +21,7 @@ import {
   DEFAULT_STORAGE_CONFIG,
   type StorageConfig,
 } from "../../../server/persistence/storage-facts.ts";
+import { stderr } from "../../output.ts";
 import { megabytes, showProgress } from "../../progress-line.ts";
 import { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
@@ -160,7 +161,13 @@ export function makePrivate(directory: string): DiskDirs {
   const { mode, uid } = statSync(dirs.snap);
   const isOpenToOthers = (mode & GROUP_AND_OTHERS) !== 0;
   if (isOpenToOthers && uid === process.getuid?.() && readdirSync(dirs.snap).length === 0) {
-    chmodSync(dirs.snap, OWNER_ONLY.directory);
+    try {
+      chmodSync(dirs.snap, OWNER_ONLY.directory);
+    } catch (error) {
+      if (!rejectsChmod(error)) throw error;
+
+      stderr.print(`Other users may be able to read ${dirs.snap}: its volume rejects chmod.\n`);
+    }
   }
   return dirs;
 }
