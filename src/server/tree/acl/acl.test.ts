@@ -82,6 +82,13 @@ describe("what a node stores", () => {
     expect(fixupAcl(acl, [ann], plenty())).toBeNull();
   });
 
+  test("is refused if the repair of malformed UTF-8 would make it longer than a txn can be", () => {
+    const id = `${Buffer.alloc(100, 0xff).toString()}:hash`;
+    const acl = [{ perms: 3, scheme: "digest", id }];
+    expect(fixupAcl(acl, [], { left: 200 })).toEqual(acl);
+    expect(fixupAcl(acl, [], { left: 199 })).toBeNull();
+  });
+
   test("is refused if `auth` would make it longer than a txn can be", () => {
     const acl = Array.from({ length: 1000 }, (_, i) => ({
       perms: Perms.ALL,

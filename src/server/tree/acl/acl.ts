@@ -68,7 +68,7 @@ export interface AclGrowth {
  * - A scheme is not in `schemes`, or an id is not valid for its scheme.
  * - "auth" is used by a client that has not authenticated.
  * - The expansion exceeds `growth`. (A thousand entries of a client with fifty identities would
- *   become fifty thousand.)
+ *   become fifty thousand.) So does the repair of ids that were malformed UTF-8.
  */
 export function fixupAcl(
   acl: readonly Acl[] | null,
@@ -95,11 +95,22 @@ export function fixupAcl(
     } else {
       if (entry.scheme !== "world" && !schemes.includes(entry.scheme)) return null;
       if (!isStorable(entry)) return null;
+
+      growth.left -= bytesOfRepair(entry.id);
+      if (growth.left < 0) return null;
+
       fixed.push(entry);
     }
   }
 
   return fixed;
+}
+
+/** A malformed byte of UTF-8 was read as U+FFFD, which is written as three bytes. */
+function bytesOfRepair(id: string): number {
+  let bytes = 0;
+  for (let at = id.indexOf("\ufffd"); at >= 0; at = id.indexOf("\ufffd", at + 1)) bytes += 2;
+  return bytes;
 }
 
 /** What an entry "auth" stands for. */
