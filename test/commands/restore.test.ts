@@ -163,3 +163,33 @@ test("cut tells how far the history of each member reaches, and advises no cut",
   expect(output).toContain(`lastCommitted says that it had the committed transaction ${last}`);
   expect(output).toMatch(/This server repairs itself .* zoetrope salvage/);
 });
+
+test("--into counts the changes for sequence counters, and asks before it makes many", async () => {
+  await using ensemble = await startEnsemble({ servers: 1 });
+  const { address, directory } = ensemble.server(1);
+  await using zk = connect(address);
+
+  // A lock that has been taken 6,000 times.
+  await zk.create("/lock");
+  const turns = Array.from({ length: 6000 }, () => [zk.create("/lock/a"), zk.delete("/lock/a")]);
+  await Promise.all(turns.flat());
+
+  const backup = join(directory, "backup");
+  await zoetrope("backup", "--once", directory, backup);
+  const restore = async (...options: string[]) => {
+    await zk.delete("/lock").catch(() => {});
+    return zoetrope("restore", backup, "--into", address, "--only", "/lock", ...options);
+  };
+  const nextChild = () => zk.create("/lock/", null, { sequential: true });
+
+  expect((await restore("--dry-run")).output).toContain("takes 12000 more changes");
+  expect(await restore()).toMatchObject({ exitCode: 1 });
+  expect(await zk.exists("/lock")).toBeNull();
+
+  await restore("--counters", "skip");
+  expect(await nextChild()).toBe("/lock/0000000000");
+
+  await zk.delete("/lock/0000000000");
+  await restore("--counters", "raise");
+  expect(await nextChild()).toBe("/lock/0000006000");
+});

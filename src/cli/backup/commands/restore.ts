@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import { Option } from "@commander-js/extra-typings";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
 import { pathProblem } from "../../../client/operations.ts";
@@ -22,6 +23,9 @@ import { applyChanges, type Changes, compareWithLive } from "../live-restore.ts"
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
 import { historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
+
+/** Raising sequence counters may take this many changes without the operator's consent. */
+const MAX_COUNTER_CHANGES = 10_000;
 
 export const restoreCommandLine = commandLine(
   "zoetrope restore",
@@ -62,6 +66,13 @@ export const restoreCommandLine = commandLine(
     "--replace",
     "also change and delete existing nodes; " +
       "without it, nothing is restored if an existing node differs",
+  )
+  .addOption(
+    new Option(
+      "--counters <choice>",
+      "raise the counters of sequential nodes to their old values, which takes two changes for " +
+        `each step, or skip them; required above ${MAX_COUNTER_CHANGES} changes`,
+    ).choices(["raise", "skip"] as const),
   )
   .option("--dry-run", "list what would be changed, and change nothing")
   .option(
@@ -126,6 +137,7 @@ function checkOptions(options: Options): void {
 
   const optionsOfInto = {
     replace: options.replace,
+    counters: options.counters,
     "dry-run": options.dryRun,
     auth: options.auth,
     "client-configuration": options.clientConfiguration,
@@ -207,7 +219,18 @@ async function restoreIntoEnsemble(
       `Ephemeral nodes are left out: ${ephemerals}.`,
   );
 
-  if (options.dryRun) return stdout.printLines(changeLines(changes, tree));
+  // Each step of a counter creates and deletes a child.
+  const counterChanges = 2 * [...counters.values()].reduce((sum, steps) => sum + steps, 0);
+  const skipsCounters = options.counters === "skip";
+  const mustChoose = counterChanges > MAX_COUNTER_CHANGES && options.counters === undefined;
+  if (counterChanges > 0) {
+    const skipped = skipsCounters ? " They are skipped." : "";
+    const choice = mustChoose ? " That needs --counters raise or --counters skip." : "";
+    printLine(`Raising the counters takes ${counterChanges} more changes.${skipped}${choice}`);
+  }
+
+  const chosen = skipsCounters ? { ...changes, counters: new Map() } : changes;
+  if (options.dryRun) return stdout.printLines(changeLines(chosen, tree));
 
   // Creating nodes destroys nothing. Anything else needs the operator's consent.
   const overwrittenCount = dataSet.length + aclSet.length + deletedCount;
@@ -220,7 +243,15 @@ async function restoreIntoEnsemble(
     );
   }
 
-  await applyChanges(changes, tree, zk, showProgress, maxRequestBytes);
+  if (mustChoose) {
+    throw new Refusal(
+      `Nothing was changed: raising the sequence counters would take ${counterChanges} changes. ` +
+        "To make them, add --counters raise. With --counters skip, new sequential nodes can get " +
+        "numbers that were used before, and may sort before the restored ones.",
+    );
+  }
+
+  await applyChanges(chosen, tree, zk, showProgress, maxRequestBytes);
   printLine("Done.");
 }
 
@@ -231,6 +262,9 @@ async function* changeLines(changes: Changes, tree: DataTree): AsyncGenerator<st
   for (const node of changes.dataSet) yield line("change the data of", tree.path(node));
   for (const node of changes.aclSet) yield line("change the ACL of", tree.path(node));
   for await (const path of changes.deletedPaths()) yield line("delete", path);
+  for (const [node, steps] of changes.counters) {
+    yield line(`raise by ${steps} the sequence counter of`, tree.path(node));
+  }
 }
 
 async function firstOverwrittenPaths(changes: Changes, tree: DataTree): Promise<string[]> {
