@@ -37,6 +37,23 @@ test("a flood displaces its own oldest connections, and no session or newcomer o
   expect(openCount(flood.slice(-17))).toBe(17);
 });
 
+test("a flood of silent connections does not displace a slow handshake, nor the reverse", () => {
+  const speak = (sockets: Socket[]) =>
+    sockets.map((socket) => Object.defineProperty(socket, "bytesRead", { value: 1 }));
+
+  const one = { ...setUp(), at: port() };
+  const handshakes = speak(one.accept(3, one.at));
+  one.accept(500, one.at);
+  expect(openCount(handshakes)).toBe(3);
+
+  // A newcomer is silent until its first bytes arrive.
+  const other = { ...setUp(), at: port() };
+  speak(other.accept(100, other.at));
+  const newcomer = other.accept(1, other.at);
+  for (let count = 0; count < 20; count++) speak(other.accept(1, other.at));
+  expect(openCount(newcomer)).toBe(1);
+});
+
 test("a connection to another server takes the place of an anonymous one", () => {
   const { budget, accept } = setUp();
   const flood = accept(100, port());

@@ -6,8 +6,9 @@
  *
  * A connection is *anonymous* until its peer has asked for a session, has named itself as a member,
  * or has logged in at the AdminServer. Anonymous connections may use whatever is free. When nothing
- * is, a new connection displaces the oldest anonymous one of the port that has the most. So a flood
- * mostly displaces itself.
+ * is, a new connection displaces an anonymous one of the port that has the most. There, those that
+ * have sent nothing and those in a handshake form two groups, and the larger group loses its
+ * oldest. So a flood mostly displaces itself.
  */
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
@@ -48,15 +49,52 @@ interface Connection {
 
 const never = (): boolean => false;
 
+/**
+ * The connections of one port that may be anonymous. They are examined only when one must go, and
+ * only from the front of each group.
+ */
+class Candidates {
+  /** Both are ordered oldest first. A connection is in `#silent` until it is examined. */
+  readonly #silent = new Set<Connection>();
+  readonly #begun = new Set<Connection>();
+
+  get size(): number {
+    return this.#silent.size + this.#begun.size;
+  }
+
+  add(connection: Connection): void {
+    if (!this.#begun.has(connection)) this.#silent.add(connection);
+  }
+
+  delete(connection: Connection): void {
+    this.#silent.delete(connection);
+    this.#begun.delete(connection);
+  }
+
+  /** The connection to displace next. The search drops those that have identified themselves. */
+  nextToGo(): Connection | undefined {
+    for (const connection of this.#silent) {
+      if (connection.tcp.bytesRead === 0 && !connection.isIdentified()) break;
+      this.#silent.delete(connection);
+      if (!connection.isIdentified()) this.#begun.add(connection);
+    }
+    for (const connection of this.#begun) {
+      if (!connection.isIdentified()) break;
+      this.#begun.delete(connection);
+    }
+
+    // Every connection is silent at first, so always taking a silent one would let a flood of
+    // unfinished handshakes shut out each newcomer.
+    const [oldest] = this.#silent.size > this.#begun.size ? this.#silent : this.#begun;
+    return oldest;
+  }
+}
+
 export class DescriptorBudget {
   /** By their TCP sockets. */
   readonly #connections = new Map<Socket, Connection>();
 
-  /**
-   * For each port, the connections that may be anonymous, oldest first. They are asked only when
-   * one must go, and those that have identified themselves are then removed from the front.
-   */
-  readonly #candidates = new Map<BudgetedPort, Set<Connection>>();
+  readonly #candidates = new Map<BudgetedPort, Candidates>();
 
   readonly #readLimit: () => number;
   #limit = Number.POSITIVE_INFINITY;
@@ -85,7 +123,7 @@ export class DescriptorBudget {
 
     // The search for the oldest drops those that have identified themselves, which may make room.
     const isFull = () => this.#candidateCount(port) > port.maxAnonymous;
-    const oldest = isFull() ? this.#oldestAnonymous(port) : undefined;
+    const oldest = isFull() ? this.#nextToGo(port) : undefined;
     if (oldest !== undefined && isFull()) {
       const reason = `${port.maxAnonymous} newer connections have come, and no more fit into`;
       this.#displace(oldest, port, `${reason} zoetrope.clientMemory.`);
@@ -145,7 +183,7 @@ export class DescriptorBudget {
   #displaceAtFullestPort(): boolean {
     let fullest: { port: BudgetedPort; oldest: Connection; count: number } | undefined;
     for (const port of this.#candidates.keys()) {
-      const oldest = this.#oldestAnonymous(port);
+      const oldest = this.#nextToGo(port);
       const count = this.#candidateCount(port);
       if (oldest !== undefined && count > (fullest?.count ?? 0)) fullest = { port, oldest, count };
     }
@@ -157,12 +195,10 @@ export class DescriptorBudget {
     return true;
   }
 
-  #oldestAnonymous(port: BudgetedPort): Connection | undefined {
-    for (const connection of this.#candidates.get(port) ?? []) {
-      if (!connection.isIdentified()) return connection;
-      this.#removeCandidate(connection);
-    }
-    return undefined;
+  #nextToGo(port: BudgetedPort): Connection | undefined {
+    const next = this.#candidates.get(port)?.nextToGo();
+    if (next === undefined) this.#candidates.delete(port);
+    return next;
   }
 
   #displace(connection: Connection, { name, logger }: BudgetedPort, reason: string): void {
@@ -190,8 +226,9 @@ export class DescriptorBudget {
     const { port } = connection;
     if (port === null) return;
 
-    const candidates = this.#candidates.get(port) ?? new Set();
-    this.#candidates.set(port, candidates.add(connection));
+    const candidates = this.#candidates.get(port) ?? new Candidates();
+    candidates.add(connection);
+    this.#candidates.set(port, candidates);
   }
 
   #removeCandidate(connection: Connection): void {

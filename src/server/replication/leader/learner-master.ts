@@ -48,6 +48,12 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   /** By the socket of the link. */
   readonly #learners = new Map<number, Learner>();
 
+  /**
+   * Those of `#learners` that have introduced themselves. Each turn visits only these, so that
+   * thousands of silent connections do not slow down the writes.
+   */
+  readonly #introduced = new Set<LearnerHandler>();
+
   readonly #admission: LearnerAdmission;
 
   /** Monotonic time in ms of the last `checkLearners`, or of the start of this role. */
@@ -99,14 +105,14 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
   /** Takes a new connection. `from`: the learner's address, for log messages. */
   accepted(link: PacketLink, from: string): void {
-    this.add(link, from, { forwarded: false }).chart.start();
+    this.add(link, from, { forwarded: false, isNew: true }).chart.start();
   }
 
   /** Creates the handler of a link, without starting its chart. */
   protected add(
     link: PacketLink,
     from: string,
-    { forwarded }: Pick<Learner, "forwarded">,
+    { forwarded, isNew = false }: Pick<Learner, "forwarded"> & { isNew?: boolean },
   ): LearnerHandler {
     assert(
       !this.#learners.has(link.socket),
@@ -114,6 +120,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     );
     const handler = new LearnerHandler(link, from, this.services, this);
     this.#learners.set(link.socket, { handler, sender: null, forwarded });
+    if (!isNew) this.#introduced.add(handler);
     return handler;
   }
 
@@ -129,7 +136,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   /** The learners that are synchronized and take part in the broadcast. */
   protected streaming(): LearnerHandler[] {
     const handlers = [];
-    for (const { handler } of this.#learners.values()) {
+    for (const handler of this.#introduced) {
       if (handler.streaming) handlers.push(handler);
     }
     return handlers;
@@ -151,6 +158,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   closeLearners(reason: string): void {
     for (const { handler } of this.learners()) handler.closed(reason);
     this.#learners.clear();
+    this.#introduced.clear();
   }
 
   /** The connection of a learner has ended. */
@@ -158,6 +166,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     const learner = this.#learners.get(handler.link.socket);
     learner?.sender?.cancel();
     this.#learners.delete(handler.link.socket);
+    this.#introduced.delete(handler);
 
     this.services.logger({
       level: "info",
@@ -169,7 +178,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   /** Sends what was written to learners in this turn. */
   flush(effects: Effects): void {
     const { learnerMemoryBytes } = this.services.limits;
-    for (const { handler } of this.#learners.values()) {
+    for (const handler of this.#introduced) {
       handler.link.flush(effects);
 
       // The leader does not wait for a learner that a quorum can do without, so the packets for a
@@ -213,6 +222,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
   // --- synchronization
 
   introduced(handler: LearnerHandler, introduction: Introduction): void {
+    this.#introduced.add(handler);
     this.#admission.introduced(handler, introduction);
   }
 
