@@ -5,6 +5,7 @@ import { testSeeds } from "../../harness/shard.ts";
 import { checkTraces } from "../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { Notification } from "../../spec/election/counting.ts";
+import type { Transmission } from "../../src/testing/host/network.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving, untilReplaced } from "./serving-ensemble.ts";
 
@@ -352,4 +353,40 @@ test("a leader that has stepped down with a hanging disk no longer says that it 
 
   await ensemble.run(3000);
   expect([...claims]).toEqual(["FOLLOWING"]);
+});
+
+test("a leader whose large packets vanish is not elected again and again", async () => {
+  const MTU_BYTES = 1400;
+  const QUORUM_PORT = 2888;
+
+  for (const seed of testSeeds(3)) {
+    let dropLarge: (transmission: Transmission) => void = () => {};
+    const { ensemble, leader, followers } = await serving(3, {
+      seed,
+      initLimit: [10, 5, 4][seed % 3]!,
+      network: { minDelayMs: 0.1, maxDelayMs: 1, observed: (sent) => dropLarge(sent) },
+    });
+
+    // TCP delivers nothing after a segment that never arrives.
+    dropLarge = ({ from, to, port, bytes }) => {
+      const isLarge = from === leader.name && port === QUORUM_PORT && bytes.length > MTU_BYTES;
+      if (isLarge) ensemble.network.forget(port, to);
+    };
+    const zk = ensemble.client({ servers: `${leader.name}:2181`, timeoutMs: 40_000 });
+    zk.create("/large", "x".repeat(5000)).catch(() => {});
+
+    // All three begin an election together, which the leader wins because of this txn.
+    await ensemble.run(100);
+    for (const server of ensemble.servers) server.crash({ losesPower: false });
+    ensemble.start();
+
+    const isReplaced = () => followers.some((follower) => follower === ensemble.leader());
+    await ensemble.until(() => isReplaced() && ensemble.serving().length >= 2, 45_000);
+
+    const writes = writeAt(ensemble, followers[0]!);
+    await ensemble.run(45_000);
+    expect(isReplaced(), `seed ${seed}`).toBe(true);
+    expect(writes.done).toBeGreaterThan(1000);
+    expect(followers.map(logOf).join()).toContain("check the MTU");
+  }
 });

@@ -65,7 +65,7 @@ export interface SuspicionOptions extends ChartRunnersOptions {
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly identity: { readonly id: string | null };
-  readonly history: Pick<OwnHistory, "ignores">;
+  readonly history: Pick<OwnHistory, "ignores" | "ignoreVotesFor">;
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
@@ -91,6 +91,13 @@ const BEATS_OF_WAITING_WRITE = 2;
  * A follower answers a ping at each beat. After more quiet beats than this, its link is suspect.
  */
 const MAX_LINK_QUIET_BEATS = 2;
+
+/** The states in which a follower needs nothing but more bytes from its leader. */
+const RECEIVING_STATES = [
+  "following.synchronization.awaitingPlan",
+  "following.synchronization.receivingSnapshot",
+  "following.synchronization.receivingHistory",
+] as const;
 
 /** A session's timeout is a Java int on the wire. */
 const MAX_TIMEOUT_MS = 2 ** 31 - 1;
@@ -141,6 +148,9 @@ export class Suspicion {
   /** The time of each link's last activity, as of the last beat. */
   readonly #linkActivityMs = new WeakMap<PacketLink, number>();
 
+  /** A synchronization that has received nothing for a long time, although its leader is alive. */
+  #stalledSync: { readonly leader: ServerId; readonly link: PacketLink } | null = null;
+
   #assessment: Assessment | null = null;
 
   constructor(options: SuspicionOptions) {
@@ -190,6 +200,8 @@ export class Suspicion {
     this.#isBeatDue = false;
     if (isBeatDue) log.catchUpMark();
     if (peer.done) return;
+
+    if (this.#stalledSync !== null) this.#avoidLeaderIfSyncFailed(this.#stalledSync);
 
     if (isBeatDue) {
       this.#beat();
@@ -242,6 +254,7 @@ export class Suspicion {
     // The link between leader and learner is a second witness, so that a failure of the election
     // connection alone does not cost an election. Pings keep an idle link from being quiet.
     this.#watchLinks();
+    this.#watchSynchronization();
     roles.leader?.pingLearners((sid) => port.detectors.has(sid));
 
     for (const [server, detector] of port.detectors) {
@@ -372,6 +385,47 @@ export class Suspicion {
       detector.observeLink(isQuiet ? "quiet" : "active");
       this.#linkActivityMs.set(link, link.lastActivityMs);
     }
+  }
+
+  /**
+   * Notices that heartbeats arrive from the leader while its history does not. Heartbeats are
+   * small, so the usual cause is a network that drops large packets.
+   */
+  #watchSynchronization(): void {
+    const { peer, port, environment, logger, learnsFrom } = this.#options;
+    const leader = learnsFrom();
+    const link = leader === null ? undefined : this.#linkTo(leader);
+
+    const wasStalled = this.#stalledSync !== null;
+    this.#stalledSync = null;
+    if (leader === null || link === undefined) return;
+
+    // The synchronization is given up after initLimit, and the stall must be noticed before that.
+    const quietMs = Math.round(environment.monotonicMs() - link.lastActivityMs);
+    const isStalled =
+      quietMs >= this.chart.context.initLimitMs / 2 &&
+      RECEIVING_STATES.some((state) => peer.matches(state)) &&
+      (wasStalled || port.detectors.get(leader)?.isSilent === false);
+    if (!isStalled) return;
+
+    this.#stalledSync = { leader, link };
+    if (wasStalled) return;
+
+    const message =
+      "The leader's heartbeats arrive, but its data does not. The network may be dropping large " +
+      "packets: check the MTU between the two servers, for example with ping -M do -s 1472.";
+    logger({ level: "error", message, data: { code: "SYNC_STALLED", leader, quietMs } });
+  }
+
+  /**
+   * That leader would win the next election too, because only it has the txns that do not arrive.
+   * The synchronization itself is never cut short, so a slow one can still succeed.
+   */
+  #avoidLeaderIfSyncFailed({ leader, link }: { leader: ServerId; link: PacketLink }): void {
+    if (this.#linkTo(leader) === link) return;
+
+    this.#stalledSync = null;
+    this.#options.history.ignoreVotesFor(leader);
   }
 
   /** The link on which this server learns from that one, or leads it. */

@@ -156,18 +156,22 @@ export class OwnHistory implements RoleHistory {
   }
 
   avoid(leader: ServerId, loss: Comparison): void {
-    const { config, environment, logger } = this.#options;
-
-    // The operator may fix that server, and a quorum may follow it after all. So it gets another
-    // chance after the time in which it must have established its epoch.
-    const forMs = config.initLimitTicks * config.tickTimeMs;
-    this.#avoided.set(leader, environment.monotonicMs() + forMs);
-
-    logger({
+    this.ignoreVotesFor(leader);
+    this.#options.logger({
       level: "error",
       message: explainRefusedLeader(leader, loss),
       data: { code: "LEADER_REFUSED", leader },
     });
+  }
+
+  /**
+   * The operator may fix that server, and a quorum may follow it after all. So it gets another
+   * chance after the time in which it must have established its epoch.
+   */
+  ignoreVotesFor(leader: ServerId): void {
+    const { config, environment } = this.#options;
+    const forMs = config.initLimitTicks * config.tickTimeMs;
+    this.#avoided.set(leader, environment.monotonicMs() + forMs);
   }
 
   leaderIsOutdated(leader: ServerId, epoch: Epoch, currentEpoch: Epoch): void {
