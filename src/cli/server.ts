@@ -1,7 +1,7 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../host/config/load-config.ts";
-import { createProcessLogger, formatLogMessage } from "../host/logging/logger.ts";
+import { createProcessLogger, formatLogMessage, processLogFormat } from "../host/logging/logger.ts";
 import { type HostedServer, runServer } from "../host/server-host.ts";
 import { commandLine, runnable } from "./command-line.ts";
 import { handleSignals } from "./signals.ts";
@@ -48,7 +48,9 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
     stop,
     // The operator has asked for this line, so it is written whatever the level of the log.
     showState: () =>
-      started.then((server) => process.stdout.write(formatLogMessage(server.state(), Date.now()))),
+      started.then((server) =>
+        process.stdout.write(formatLogMessage(server.state(), Date.now(), processLogFormat())),
+      ),
     ignored: (signal) => logger({ level: "info", message: `${signal} ${IGNORED}` }),
   });
 

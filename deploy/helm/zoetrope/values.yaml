@@ -90,6 +90,9 @@ settings: {}
 # servers, and the admin port 8080.
 networkPolicy: false
 
+# `text`, or `json` for one object per line.
+logFormat: text
+
 # As in a pod's specification, such as `[{ name: ZOETROPE_LOG_LEVEL, value: debug }]`.
 extraEnv: []
 extraVolumes: []

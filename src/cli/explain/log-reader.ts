@@ -13,6 +13,7 @@ import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
 import type { Note } from "../../common/incidents/notes.ts";
+import { textOfJsonLine } from "../../host/logging/logger.ts";
 import { APACHE_LINE, APACHE_RELEVANT_MESSAGE, ApacheLog, silenceReason } from "./apache-log.ts";
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
 import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
@@ -49,7 +50,7 @@ export class LogReader {
   #previousLog: ApacheLog | null = null;
 
   readLine(line: string): void {
-    const text = line.startsWith('{"log":') ? unwrapDockerLine(line) : line;
+    const text = asText(line.startsWith('{"log":') ? unwrapDockerLine(line) : line);
 
     // A line without a time continues the previous message. Only the first such line matters, which
     // names the exception.
@@ -157,6 +158,19 @@ function unwrapDockerLine(line: string): string {
   } catch {
     return "";
   }
+}
+
+/** Converts a line in Zoetrope's JSON format to its text format, and keeps the source before it. */
+function asText(line: string): string {
+  const start = line.indexOf('{"time":');
+  if (start < 0) return line;
+
+  // In a line of text, a client's words may look like JSON.
+  const source = line.slice(0, start);
+  if (ZOETROPE_LINE.test(source) || APACHE_LINE.test(source)) return line;
+
+  // An audit event is no message, and is skipped.
+  return source + (textOfJsonLine(line.slice(start)) ?? "");
 }
 
 /**

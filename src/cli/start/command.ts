@@ -95,8 +95,8 @@ class Ensemble {
     const child = fork(launcher, ["server", join(plan.directory, "zoo.cfg")], {
       execArgv: memoryFlags(),
       stdio: ["ignore", "pipe", "pipe", "ipc"],
-      // This process has built the checkout already.
-      env: { ...process.env, ZOETROPE_SKIP_BUILD: "1" },
+      // This process has built the checkout already, and it reads the servers' logs as text.
+      env: { ...process.env, ZOETROPE_SKIP_BUILD: "1", ZOETROPE_LOG_FORMAT: "text" },
     });
 
     const member: RunningMember = { plan, child, running: true };

@@ -78,11 +78,14 @@ const FAULTS: readonly Fault[] = [
 ];
 
 /** What the servers' ordinary logs tell. */
-function livesInLogs({ servers, logMessages }: LabEnsemble): readonly Incarnation[] {
+function livesInLogs(
+  { servers, logMessages }: LabEnsemble,
+  format?: "json",
+): readonly Incarnation[] {
   const readers = servers.map(({ id }) => {
     const reader = new LogReader();
     for (const { server, logMessage, atMs } of logMessages) {
-      if (server === id) reader.readLine(formatLogMessage(logMessage, atMs).trimEnd());
+      if (server === id) reader.readLine(formatLogMessage(logMessage, atMs, format).trimEnd());
     }
     return reader;
   });
@@ -144,7 +147,7 @@ describe.for([
     ensemble.stop();
 
     const traced = [...readers.values()].flatMap((reader) => reader.incarnations);
-    for (const incarnations of [traced, livesInLogs(ensemble)]) {
+    for (const incarnations of [traced, livesInLogs(ensemble), livesInLogs(ensemble, "json")]) {
       const incidents = incidentsOf(incarnations);
       const [first] = incidents.filter((incident) => incident.kind === kind);
       const told = incidents.map(sentenceOf).join("\n");

@@ -8,6 +8,7 @@ import { escapeControls } from "../../common/untrusted-text.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 import { type AuditEvent, auditLine } from "../../server/requests/audit.ts";
 import { LineFile } from "../disk/line-file.ts";
+import { processLogFormat } from "./logger.ts";
 
 export interface AuditLog {
   /** Adds a line, which is buffered until `flush`. */
@@ -19,6 +20,10 @@ export interface AuditLog {
 
 /** Opens the audit log in the place and the format that the settings ask for. */
 export function openAuditLog(config: ServerConfig, logger: Logger): AuditLog {
+  // Lines of text must not come between those of a log in JSON.
+  const sharesJsonLog = config.auditFile === null && processLogFormat() === "json";
+  const isJson = config.auditFormat === "json" || sharesJsonLog;
+
   // Many events share a millisecond, so its text is formatted only once.
   let timeMs = 0;
   let time = "";
@@ -28,7 +33,7 @@ export function openAuditLog(config: ServerConfig, logger: Logger): AuditLog {
     if (nowMs !== timeMs) time = new Date(nowMs).toISOString();
     timeMs = nowMs;
 
-    return config.auditFormat === "json"
+    return isJson
       ? `${escapeControls(JSON.stringify({ time, ...event }))}\n`
       : `${time} INFO  audit ${auditLine(event)}\n`;
   };

@@ -1,7 +1,7 @@
 import { Writable } from "node:stream";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { LogMessage } from "../../common/io/environment.ts";
-import { createLogger, createProcessLogger, formatLogMessage } from "./logger.ts";
+import { createLogger, createProcessLogger, formatLogMessage, textOfJsonLine } from "./logger.ts";
 
 const AT = Date.UTC(2026, 10, 22, 19, 52, 29, 123);
 
@@ -150,4 +150,30 @@ test("lines are dropped while much of the output is unread", () => {
   const before = unread.writableLength;
   logger({ level: "error", message: "dropped" });
   expect(unread.writableLength).toBe(before);
+});
+
+test("in JSON, each message is one object on one line, and can be converted back", () => {
+  const data = { session: 0x1000012dbfc0000n, followers: [1, 2], reason: "a\nb | c" };
+  const logMessage = { level: "warn", message: "the leader is lost", data } as const;
+  const line = formatLogMessage(logMessage, AT, "json");
+
+  expect(line).toMatch(/^[^\n]+\n$/);
+  expect(JSON.parse(line)).toEqual({
+    time: "2026-11-22T19:52:29.123Z",
+    level: "WARN",
+    message: "the leader is lost",
+    data: { ...data, session: "0x1000012dbfc0000" },
+  });
+  expect(`${textOfJsonLine(line)}\n`).toBe(formatLogMessage(logMessage, AT));
+});
+
+test("in JSON, messages that are kept get a line each", () => {
+  const lines: string[] = [];
+  const write = (line: string) => lines.push(line);
+  const logger = createLogger({ level: "info", format: "json", write, nowMs: () => AT });
+
+  for (let id = 0; id < 100; id++) {
+    logger({ level: "info", message: "session expired", data: { id }, isKept: true });
+  }
+  expect(lines.map((line) => JSON.parse(line).data.id)).toEqual([...Array(100).keys()]);
 });

@@ -3,6 +3,10 @@
  *
  *     2026-11-22T19:52:29.123Z INFO  message key=value …
  *
+ * With ZOETROPE_LOG_FORMAT=json, each line is an object instead:
+ *
+ *     {"time":"2026-11-22T19:52:29.123Z","level":"INFO","message":"…","data":{"key":"value"}}
+ *
  * It uses no logging library: the smallest good one (pino) would cost every server 22 ms at the
  * start and 9 MB, for a few lines per minute.
  */
@@ -42,9 +46,13 @@ interface Repeats {
   count: number;
 }
 
+export type LogFormat = "text" | "json";
+
 export interface LoggerOptions {
   /** Messages below this level are dropped. */
   readonly level: LogMessage["level"];
+  /** Default: text. */
+  readonly format?: LogFormat;
   readonly write: (line: string) => void;
   /** Returns the current time in ms since 1970. */
   readonly nowMs: () => number;
@@ -72,14 +80,20 @@ export function createLogger(options: LoggerOptions): Logger {
       admitsSame(level, message, nowMs, keep) &&
       admitsSimilar(level, beginningOf(message), nowMs, keep)
     ) {
-      options.write(formatLogMessage(logMessage, nowMs));
+      options.write(formatLogMessage(logMessage, nowMs, options.format));
     }
   };
 }
 
 /** Returns a function that adds a message to a shared line, and tells whether there was room. */
-function packer({ write, nowMs, later = laterOrAtExit }: LoggerOptions) {
-  const options = { write, nowMs, later, formatLine: formatLogMessage, formatText };
+function packer({ write, nowMs, later = laterOrAtExit, format }: LoggerOptions) {
+  const options: PackedLinesOptions = {
+    write,
+    nowMs,
+    later,
+    formatLine: (logMessage, wallMs) => formatLogMessage(logMessage, wallMs, format),
+    formatText: format === "json" ? null : formatText,
+  };
   const byMessage = new Map<string, PackedLines>();
   return (logMessage: LogMessage, atMs: number): boolean => {
     const lines = byMessage.get(logMessage.message) ?? new PackedLines(logMessage, options);
@@ -122,7 +136,7 @@ function repeatLimit(maxRepeats: number, options: LoggerOptions) {
 
     const data = { suppressed: seen.count - maxRepeats };
     const atMs = Math.min(options.nowMs(), seen.windowStartMs + WINDOW_MS);
-    write(formatLogMessage({ level, message, data }, atMs));
+    write(formatLogMessage({ level, message, data }, atMs, options.format));
     seen.count = maxRepeats;
   }
 
@@ -161,9 +175,39 @@ function shortened(text: string): string {
 }
 
 /** One line of the log, with its newline. `wallMs` is the time in ms since 1970. */
-export function formatLogMessage(logMessage: LogMessage, wallMs: number): string {
+export function formatLogMessage(
+  logMessage: LogMessage,
+  wallMs: number,
+  format: LogFormat = "text",
+): string {
   const time = new Date(wallMs).toISOString();
-  return `${time} ${logMessage.level.toUpperCase().padEnd(5)} ${formatText(logMessage)}\n`;
+  const level = logMessage.level.toUpperCase();
+  if (format === "text") return `${time} ${level.padEnd(5)} ${formatText(logMessage)}\n`;
+
+  const { message, data } = logMessage;
+  const fields = Object.entries(data ?? {}).map(([key, value]) => [key, jsonValue(value)]);
+  const object = { time, level, message: shortened(message), data: Object.fromEntries(fields) };
+  return `${escapeControls(JSON.stringify(object))}\n`;
+}
+
+/** A bigint and an error become text. So does an object that must be shortened. */
+function jsonValue(value: unknown): unknown {
+  if (typeof value === "bigint") return formatValue(value);
+  if (value instanceof Error) return shortened(value.message);
+  if (typeof value === "string") return shortened(value);
+
+  const json = JSON.stringify(value) ?? "";
+  return json.length > MAX_CHARACTERS ? shortened(json) : value;
+}
+
+/** Converts a line of the JSON format to the text format; null if it is no such line. */
+export function textOfJsonLine(line: string): string | null {
+  try {
+    const { time, level, message, data } = JSON.parse(line);
+    return formatLogMessage({ level, message, data }, Date.parse(time)).trimEnd();
+  } catch {
+    return null;
+  }
 }
 
 /** The message with its data. */
@@ -193,6 +237,11 @@ function oneLine(text: string): string {
   return text.replace(/[\p{Cc}\p{Zl}\p{Zp}]+/gu, " ");
 }
 
+/** The format that ZOETROPE_LOG_FORMAT asks for. */
+export function processLogFormat(): LogFormat {
+  return process.env["ZOETROPE_LOG_FORMAT"]?.toLowerCase() === "json" ? "json" : "text";
+}
+
 /** The log of this process. ZOETROPE_LOG_LEVEL can be debug, info (default), warn or error. */
 export function createProcessLogger(): Logger {
   // A closed pipe (`zoetrope server … | head`), a full disk or a terminal that has gone loses lines
@@ -202,11 +251,19 @@ export function createProcessLogger(): Logger {
   }
 
   const asked = process.env["ZOETROPE_LOG_LEVEL"] ?? "info";
-  return createLogger({
+  const logger = createLogger({
+    format: processLogFormat(),
     level: asked in LEVELS ? (asked as LogMessage["level"]) : "info",
     write: (line) => {
       if (process.stdout.writableLength < MAX_UNREAD_BYTES) process.stdout.write(line);
     },
     nowMs: () => Date.now(),
   });
+
+  const format = process.env["ZOETROPE_LOG_FORMAT"] ?? "";
+  if (!/^(text|json|)$/i.test(format)) {
+    const message = `ZOETROPE_LOG_FORMAT=${format} is wrong; expected text or json. Text is used.`;
+    logger({ level: "warn", message });
+  }
+  return logger;
 }

@@ -38,8 +38,11 @@ export interface PackedLinesOptions {
   /** Formats a whole line, with its newline. */
   readonly formatLine: (message: LogMessage, wallMs: number) => string;
 
-  /** Formats a message with its data. The result contains no bar. */
-  readonly formatText: (message: LogMessage) => string;
+  /**
+   * Formats a message with its data. The result contains no bar. null: lines cannot be shared, as
+   * in JSON, so each message gets its own while the budget lasts.
+   */
+  readonly formatText: ((message: LogMessage) => string) | null;
 }
 
 /** Collects the repetitions of one message. */
@@ -68,8 +71,16 @@ export class PackedLines {
     this.#budgetAtMs = nowMs;
     if (this.#budget <= 0) return false;
 
+    const { write, formatLine, formatText } = this.#options;
+    if (formatText === null) {
+      const line = formatLine(logMessage, nowMs);
+      this.#budget -= line.length;
+      write(line);
+      return true;
+    }
+
     // Each entry names its message, so that it can be read after a search has cut it out.
-    const text = shorten(this.#options.formatText(logMessage), ENTRY_CHARACTERS);
+    const text = shorten(formatText(logMessage), ENTRY_CHARACTERS);
     const entry = ` | ${new Date(nowMs).toISOString()} ${text}`;
     this.#budget -= entry.length;
 

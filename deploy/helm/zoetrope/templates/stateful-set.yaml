@@ -125,6 +125,9 @@ spec:
             - name: ZOO_CFG_EXTRA
               value: >-
                 {{- include "zoetrope.settings" . | nindent 16 }}
+            {{- if eq .Values.logFormat "json" }}
+            - { name: ZOETROPE_LOG_FORMAT, value: json }
+            {{- end }}
             {{- range .Values.extraEnv }}
             - {{ toJson . }}
             {{- end }}
