@@ -392,7 +392,7 @@ export class Suspicion {
    * small, so the usual cause is a network that drops large packets.
    */
   #watchSynchronization(): void {
-    const { peer, port, environment, logger, learnsFrom } = this.#options;
+    const { peer, environment, logger, learnsFrom } = this.#options;
     const leader = learnsFrom();
     const link = leader === null ? undefined : this.#linkTo(leader);
 
@@ -405,7 +405,7 @@ export class Suspicion {
     const isStalled =
       quietMs >= this.chart.context.initLimitMs / 2 &&
       RECEIVING_STATES.some((state) => peer.matches(state)) &&
-      (wasStalled || port.detectors.get(leader)?.isSilent === false);
+      (wasStalled || this.#shouldBeSending(leader));
     if (!isStalled) return;
 
     this.#stalledSync = { leader, link };
@@ -415,6 +415,20 @@ export class Suspicion {
       "The leader's heartbeats arrive, but its data does not. The network may be dropping large " +
       "packets: check the MTU between the two servers, for example with ping -M do -s 1472.";
     logger({ level: "error", message, data: { code: "SYNC_STALLED", leader, quietMs } });
+  }
+
+  /** Whether a leader's heartbeats show that it waits neither for a quorum nor for its disk. */
+  #shouldBeSending(leader: ServerId): boolean {
+    const { peer, port } = this.#options;
+    const detector = port.detectors.get(leader);
+    const heartbeat = detector?.isSilent === false ? detector.latest : null;
+
+    // A leader stores the new epoch as its current one when its synchronization begins.
+    return (
+      heartbeat?.leader === leader &&
+      heartbeat.currentEpoch === peer.context.acceptedEpoch &&
+      heartbeat.disk === "works"
+    );
   }
 
   /**
