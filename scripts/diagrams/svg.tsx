@@ -133,15 +133,20 @@ export function detailSvg(placed: Placed, title: string, options: DetailOptions 
         stateText(each, view && `index.html#${view}/${each.state.path}`),
       )}
       {placed.edges.map(label)}
-      {hasStaleCoverage && (
-        <text class="note" x={BOX_PADDING} y={placed.height + LINE_HEIGHT}>
-          The dots that show coverage are {STALE_COVERAGE}.
-        </text>
-      )}
+      {hasStaleCoverage && staleNotice(placed.height + LINE_HEIGHT)}
     </svg>
   );
 
   return `${inLines(renderToString(picture))}\n`;
+}
+
+function staleNotice(y: number) {
+  const text = `The dots that show coverage are ${STALE_COVERAGE}.`;
+  return (
+    <text class="note" {...fitted(BOX_PADDING, y, widthOf(text, "note"))}>
+      {text}
+    </text>
+  );
 }
 
 /** The background of a state with children. */
