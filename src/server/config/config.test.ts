@@ -295,6 +295,7 @@ describe("an unknown key", () => {
     "ssl.x509.subjectAllowList=CN=app",
     "sslquorum=true",
     "sslQuorom=true",
+    "allowSaslFailedClient=false",
     "ssl.server.trustStore.loction=/ca.pem",
     "ssl.quorum.hostnameVerfication=true",
     "ssl.enableOCSP=true",

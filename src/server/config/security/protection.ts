@@ -270,20 +270,26 @@ const PROTECTIVE_WORDS: readonly (readonly [pattern: RegExp, meaning: string])[]
   [/(ssl|tls|x509|sasl|auth|\bip).*((allow|deny|white|black)\.?list|denied)/i, "an access list"],
 ];
 
+/** A key that protects with the value `false`. */
+const PROTECTS_IF_OFF = /allowSaslFailedClient/i;
+
 /** Apache ZooKeeper has or ignores these keys, and they protect nothing there either. */
 const HARMLESS = /requireClientAuthScheme$|^(zookeeper\.)?(javax|jdk|com\.sun)\./;
 
 /**
  * For a key that this version does not know. It may come from a newer ZooKeeper, or be misspelled.
  * @throws ConfigError if the key or its nearest known key looks like a protection, and the value
- * does not turn it off
+ * asks for it
  */
 export function refuseUnknownProtection(place: Place, key: string, value: string): void {
   const similar = similarKey(key);
-  const [, meaning] =
-    PROTECTIVE_WORDS.find(([pattern]) => pattern.test(key) || pattern.test(similar ?? "")) ?? [];
-  const isOff = value === "" || value.toLowerCase() === "none" || !isOn(value);
-  if (meaning === undefined || isOff || HARMLESS.test(key)) return;
+  const resembles = (pattern: RegExp) => pattern.test(key) || pattern.test(similar ?? "");
+  const isOff = value.toLowerCase() === "none" || !isOn(value);
+
+  const meaningIfOn = PROTECTIVE_WORDS.find(([pattern]) => resembles(pattern))?.[1];
+  const meaningIfOff = resembles(PROTECTS_IF_OFF) ? "a required login" : undefined;
+  const meaning = isOff ? meaningIfOff : meaningIfOn;
+  if (meaning === undefined || value === "" || HARMLESS.test(key)) return;
 
   const hint = similar === null ? "" : ` Did you mean ${similar}?`;
   const problem =
