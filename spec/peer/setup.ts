@@ -118,6 +118,7 @@ export type PeerEvent =
       readonly quorum: QuorumConfig;
       readonly kind: LearnerKind;
     }
+
   // --- From the election
   /**
    * `countsOnSelf`: the leader needs a quorum of a configuration in which this server is a voter,
@@ -129,6 +130,7 @@ export type PeerEvent =
    * is sent only with readonlymode.enabled.
    */
   | { readonly type: "LEADER_MISSED" }
+
   // --- At a learner: from the connection to its leader. Packets keep their names.
   | { readonly type: "LEADER_CONNECTED" }
   | { readonly type: "LEADER_CONNECT_FAILED" }
@@ -142,6 +144,7 @@ export type PeerEvent =
   | { readonly type: "NEWLEADER"; readonly epoch: Epoch }
   | { readonly type: "UPTODATE" }
   | { readonly type: "PROPOSAL" | "COMMIT" | "INFORM" | "PING" | "SYNC" | "REVALIDATE" }
+
   // --- At a leader: from the handlers of its learners, and from its broadcast
   /** A learner has introduced itself with FOLLOWERINFO or OBSERVERINFO. */
   | {

@@ -199,6 +199,7 @@ export class ElectionPort implements RoleNotifications {
       introductionLimitMs: config.tickTimeMs * config.syncLimitTicks,
       nowMs: () => environment.monotonicMs(),
       failed: (id) => membership.addresses.failed(id),
+
       connect: ({ host, electionPort: port, others }) => {
         const socket = newSocket();
         const timeoutMs = connectTimeoutMs(config, others.length);
@@ -214,6 +215,7 @@ export class ElectionPort implements RoleNotifications {
       destroy: (socket) => {
         effects().push({ type: "socket.destroy", socket });
       },
+
       isForeign: ({ sid, ensemble }, address) =>
         this.#options.identity.refuses(sid, address, ensemble),
       notified: (from, notification) => this.#notified(from, notification),
@@ -222,6 +224,7 @@ export class ElectionPort implements RoleNotifications {
         const { greeting } = this.#options.role();
         return greeting && this.#notification(greeting.state, greeting.vote);
       },
+
       up: (peer) => {
         // The chart is told of every new channel, even if it takes the peer for reachable already.
         if (this.reaches(peer)) this.#reachable.delete(peer);
