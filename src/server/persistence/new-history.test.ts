@@ -8,10 +8,10 @@ import { Database } from "../tree/database.ts";
 import { run } from "./job.ts";
 import { beginHistory } from "./new-history.ts";
 
-function restore(database: Database): Promise<void> {
+function restore(database: Database, epoch = 1000): Promise<void> {
   const { disk } = directoryOn(new FakeDisk({ random: LOSES_UNSYNCED }));
   const environment = { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 };
-  const job = beginHistory({ disk, database, zxid: makeZxid(1000, 0), environment });
+  const job = beginHistory({ disk, database, zxid: makeZxid(epoch, 0), environment });
   return new Promise((resolve, reject) => run(job, resolve, reject));
 }
 
@@ -34,3 +34,14 @@ test.for([{ data: "y" }, { reader: "bob" }, { limit: "count=2" }])(
   "the restore of a tree with %o has another id",
   async (difference) => expect(await checksumOf(difference)).not.toBe(await checksumOf({})),
 );
+
+test("the last change of a node is still known after several restores", async () => {
+  const database = new Database();
+  const change = new Txns().create("/a");
+  database.apply(change);
+
+  for (const epoch of [1000, 2000]) {
+    await restore(database, epoch);
+    expect(database.lineage.current.lastChange).toBe(change.zxid);
+  }
+});

@@ -10,6 +10,7 @@ import { epochOf, makeZxid, type SessionId, type Zxid } from "../../../spec/voca
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { START_CXID, type Txn } from "../../common/protocol/txn.ts";
 import { Database } from "./database.ts";
+import { changesNodes } from "./lineage.ts";
 import { TreeLoader } from "./tree-loader.ts";
 import { TreeSnapshotter } from "./tree-snapshotter.ts";
 
@@ -183,4 +184,10 @@ test("a snapshot with a corrupt lineage is not loaded", () => {
   snapshot.write("leaper", snapshot.indexOf("leader"));
 
   expect(() => load(snapshot, 0x1_0000_0003 as Zxid)).toThrow("has a corrupt lineage");
+});
+
+test("the end of a session is a change unless it is known to have had no node", () => {
+  expect(changesNodes({ type: OpCode.closeSession, paths: [] })).toBe(false);
+  expect(changesNodes({ type: OpCode.closeSession, paths: ["/lock"] })).toBe(true);
+  expect(changesNodes({ type: OpCode.closeSession, paths: null })).toBe(true);
 });
