@@ -120,12 +120,14 @@ test.for([
   },
 );
 
-test("a hanging disk and an election by heartbeats are told", async () => {
+test("a hanging disk, an election by heartbeats and a stalled synchronization are told", async () => {
   const lines = [
     "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
     "ERROR The disk hangs: a write has not ended. code=DISK_STALLED sinceMs=2500",
     "ERROR Nobody can lead: only this server reaches a quorum. code=HISTORY_ELSEWHERE ahead=[2]",
     "INFO  heartbeats have decided the election leader=2",
+    "ERROR The leader's heartbeats arrive, but its data does not. code=SYNC_STALLED leader=2",
+    "ERROR The leader's heartbeats arrive, but its data does not. code=SYNC_STALLED leader=3",
   ];
 
   await explainCommand([
@@ -136,6 +138,8 @@ test("a hanging disk and an election by heartbeats are told", async () => {
     "The disk of server 1 hangs.",
     "only server 1 reaches a quorum",
     "choose server 2 as its leader",
+    "its leader, server 2, but not",
+    "its leader, server 3, but not",
   ]) {
     expect(out).toContain(text);
   }

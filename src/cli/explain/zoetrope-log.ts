@@ -70,6 +70,8 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
     record.addNote("full disk", atMs);
   } else if (message.includes("code=DISK_STALLED")) {
     record.addNote("hanging disk", atMs);
+  } else if (message.includes("code=SYNC_STALLED")) {
+    record.addNote("stalled sync", atMs, { value: Number(value("leader")) });
   } else if (message.includes("code=HISTORY_ELSEWHERE")) {
     record.addNote("history elsewhere", atMs);
   } else if (message.includes("code=DAMAGED")) {

@@ -15,6 +15,7 @@ export interface Note {
     | "slow disk"
     | "full disk"
     | "hanging disk"
+    | "stalled sync"
     | "appointed"
     | "history elsewhere"
     | "damaged"
@@ -33,8 +34,8 @@ export interface Note {
   /** Number of occurrences. */
   count: number;
   /**
-   * The epoch for "leads"; the leader for "appointed"; the longest write in ms for "slow disk"; the
-   * limit for "connections refused"; otherwise 0.
+   * The epoch for "leads"; the leader for "appointed" and "stalled sync"; the longest write in ms
+   * for "slow disk"; the limit for "connections refused"; otherwise 0.
    */
   value: number;
   /** For "starts": how the previous process ended, if the log shows it. */
@@ -107,7 +108,8 @@ export class NoteCollector {
     const latest = this.#latest.get(kind);
 
     const continuesLatest = latest !== undefined && fromMs - latest.toMs < COMBINE_WITHIN_MS;
-    if (continuesLatest && !SINGLE_EVENTS.includes(kind)) {
+    const namesOtherLeader = kind === "stalled sync" && value !== latest?.value;
+    if (continuesLatest && !namesOtherLeader && !SINGLE_EVENTS.includes(kind)) {
       latest.toMs = Math.max(latest.toMs, fromMs);
       latest.count += count;
       latest.value = Math.max(latest.value, value);
@@ -151,6 +153,12 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
 
     case "hanging disk":
       return `The disk of ${name} hangs.`;
+
+    case "stalled sync":
+      return (
+        `${capitalize(name)} received the heartbeats of its leader, server ${value}, but not ` +
+        "its data. The network may be dropping large packets: check the MTU."
+      );
 
     case "appointed":
       return (
