@@ -59,6 +59,18 @@ export interface ChainCase {
   readonly hasDecoy: boolean;
 }
 
+export const CORRECT: ChainCase = {
+  peer: "client",
+  keyType: "ec",
+  intermediates: 1,
+  hasKeyIds: false,
+  oddities: [],
+  trustedDepth: 2,
+  namesake: "none",
+  presented: 2,
+  hasDecoy: false,
+};
+
 export const chainCases: fc.Arbitrary<ChainCase> = fc.nat(2).chain((intermediates) => {
   const root = intermediates + 1;
   return fc.record({
@@ -101,7 +113,7 @@ export function buildChain(chosen: ChainCase): Chain {
     certificates.unshift(issue(subject, issuer ?? subject, depth > 0, hasKeyIds, oddities));
   }
 
-  const selfSigned = (name: string): X509Certificate => {
+  const selfSigned = (name: Subject["name"]): X509Certificate => {
     const subject = { name, ...keysOf(keyType, "other") };
     return issue(subject, subject, true, hasKeyIds, []);
   };
@@ -136,13 +148,38 @@ export function forgeryUnderCrossSigning(): Chain {
   };
 }
 
+/** The names in a certificate. An alternative name is `DNS:…`, `URI:…`, or `IP:` and hex digits. */
+export interface Names {
+  readonly commonNames: readonly string[];
+  readonly alternatives: readonly string[];
+}
+
+/** A certificate with these names. */
+export function certificateFor({ commonNames, alternatives }: Names): X509Certificate {
+  const encode = (name: string): Buffer => {
+    const value = name.slice(name.indexOf(":") + 1);
+    if (name.startsWith("IP:")) return writeDer(0x87, Buffer.from(value, "hex"));
+    return writeDer(name.startsWith("DNS:") ? 0x82 : 0x86, Buffer.from(value));
+  };
+
+  const subject = {
+    ...keysOf("ec", "peer"),
+    name: commonNames,
+    alternatives: alternatives.map(encode),
+  };
+  return issue(subject, { name: "authority", ...keysOf("ec", "authority") }, false, false, []);
+}
+
 interface Keys {
   readonly publicKey: KeyObject;
   readonly privateKey: KeyObject;
 }
 
 interface Subject extends Keys {
-  readonly name: string;
+  /** One common name, or any number of them. */
+  readonly name: string | readonly string[];
+  /** Encoded alternative names. Default: `peer.test`. */
+  readonly alternatives?: readonly Buffer[];
 }
 
 /** An RSA key is named by its size in bits, if that is not 2048. */
@@ -186,9 +223,11 @@ function oid(text: string): Buffer {
   return writeDer(DerTag.oid, Buffer.from(bytes));
 }
 
-function commonName(name: string): Buffer {
-  const attribute = sequence(oid("2.5.4.3"), writeDer(DerTag.utf8String, Buffer.from(name)));
-  return sequence(writeDer(DerTag.set, attribute));
+function distinguishedName(commonNames: Subject["name"]): Buffer {
+  const part = (type: string, value: string) =>
+    writeDer(DerTag.set, sequence(oid(type), writeDer(DerTag.utf8String, Buffer.from(value))));
+  const organization = part("2.5.4.10", "test");
+  return sequence(organization, ...[commonNames].flat().map((name) => part("2.5.4.3", name)));
 }
 
 /** A UTCTime. */
@@ -221,7 +260,7 @@ function issue(
   const hash = is("is signed with SHA-1") ? "sha1" : "sha256";
   const algorithm = algorithmOf(signer.privateKey, hash);
 
-  const extensions = extensionsFor(isAuthority, oddities);
+  const extensions = extensionsFor(subject, isAuthority, oddities);
   if (hasKeyIds) {
     extensions.push(
       extension("2.5.29.14", writeDer(DerTag.octetString, keyIdOf(subject))),
@@ -232,9 +271,9 @@ function issue(
   const fields = [
     integer(1 + (keyIdOf(subject)[0]! % 127)),
     algorithm,
-    commonName(issuer.name),
+    distinguishedName(issuer.name),
     sequence(inDays(is("is not valid yet") ? 1 : -2), inDays(is("has expired") ? -1 : 90)),
-    commonName(subject.name),
+    distinguishedName(subject.name),
     encoded(subject.publicKey),
   ];
   const version3 = writeDer(DerTag.context0, integer(2));
@@ -251,15 +290,19 @@ function extension(id: string, value: Buffer, isCritical = false): Buffer {
   return sequence(oid(id), ...(isCritical ? [TRUE] : []), writeDer(DerTag.octetString, value));
 }
 
-function extensionsFor(isAuthority: boolean, oddities: readonly Oddity[]): Buffer[] {
+function extensionsFor(
+  subject: Subject,
+  isAuthority: boolean,
+  oddities: readonly Oddity[],
+): Buffer[] {
   const is = (oddity: Oddity) => oddities.includes(oddity);
   const dnsName = (name: string) => writeDer(0x82, Buffer.from(name));
   const permits = (name: string) => sequence(writeDer(DerTag.context0, sequence(dnsName(name))));
 
   // A later entry replaces an earlier one of the same extension.
-  const values = new Map<string, Buffer>([
-    [Extension.alternativeNames, sequence(dnsName("peer.test"))],
-  ]);
+  const values = new Map<string, Buffer>();
+  const { alternatives = [dnsName("peer.test")] } = subject;
+  if (alternatives.length > 0) values.set(Extension.alternativeNames, sequence(...alternatives));
   if (!is("has no basic constraints")) {
     const saysAuthority = isAuthority !== is("says the opposite about being a CA");
     const limit = is("has a path length of 0") ? [integer(0)] : [];

@@ -2,6 +2,7 @@
  * Host name verification: checks that a trusted certificate belongs to the host that has shown it,
  * and not to some other holder of a certificate from the same authority.
  */
+import { isIP, SocketAddress } from "node:net";
 import type { PeerCertificate } from "node:tls";
 import { addressesOfServer } from "../net/name-cache.ts";
 
@@ -13,19 +14,59 @@ export function hostMismatch(
   certificate: PeerCertificate,
   hosts: readonly string[],
 ): Error | undefined {
-  const { checkServerIdentity } = process.getBuiltinModule("node:tls");
   const asked = hosts.filter((host) => host !== "").map(withoutMapping);
-
-  // The common name counts only if there are no alternative names (RFC 2818). Node would also use
-  // it if all alternative names are addresses.
-  const hasAddress = certificate.subjectaltname?.includes("IP Address:") === true;
-  const checked = hasAddress
-    ? { ...certificate, subject: { ...certificate.subject, CN: "" } }
-    : certificate;
-  if (asked.some((host) => checkServerIdentity(host, checked) === undefined)) return undefined;
+  if (asked.some((host) => isMadeFor(certificate, host))) return undefined;
 
   const names = certificate.subjectaltname ?? `CN=${certificate.subject?.CN}`;
   return new Error(`it was made for ${names}, not for ${asked.join(" or ")}`);
+}
+
+/**
+ * The rules of Apache's ZKHostnameVerifier. Node's `checkServerIdentity` is no substitute: it
+ * accepts any of several common names, and rejects an address as the common name.
+ */
+function isMadeFor(certificate: PeerCertificate, host: string): boolean {
+  const names = alternativeNames(certificate, "DNS:");
+  const addresses = alternativeNames(certificate, "IP Address:");
+
+  // The common name counts only if there are no alternative names (RFC 2818), and of several only
+  // the last, which is the most specific.
+  if (names.length === 0 && addresses.length === 0) {
+    const commonName = [certificate.subject?.CN ?? []].flat().at(-1);
+    return commonName !== undefined && matchesName(commonName, host);
+  }
+
+  return isIP(host) === 0
+    ? names.some((name) => matchesName(name, host))
+    : addresses.some((address) => canonicalAddress(address) === canonicalAddress(host));
+}
+
+/**
+ * Node lists them as `DNS:a, IP Address:10.0.0.1`. It quotes a name with unusual characters and
+ * escapes its commas, so such a name matches no host.
+ */
+function alternativeNames({ subjectaltname = "" }: PeerCertificate, prefix: string): string[] {
+  return subjectaltname
+    .split(", ")
+    .filter((entry) => entry.startsWith(prefix))
+    .map((entry) => entry.slice(prefix.length));
+}
+
+/** The first `*` of a pattern stands for any text without a dot. Case does not matter. */
+function matchesName(pattern: string, host: string): boolean {
+  const [before = "", ...rest] = pattern.toLowerCase().split("*");
+  const name = host.toLowerCase();
+  if (rest.length === 0) return name === before;
+
+  const after = rest.join("*");
+  const isLongEnough = name.length >= before.length + after.length;
+  const middle = name.slice(before.length, name.length - after.length);
+  return isLongEnough && name.startsWith(before) && name.endsWith(after) && !middle.includes(".");
+}
+
+/** An IPv6 address can be written in many ways. */
+function canonicalAddress(address: string): string {
+  return isIP(address) === 6 ? new SocketAddress({ address, family: "ipv6" }).address : address;
 }
 
 /**
