@@ -11,7 +11,15 @@ import { StartError } from "../start-error.ts";
 import { identitiesInJks, isJks, trustedInJks } from "./jks.ts";
 import { trustAnchorsOf } from "./peer-certificate.ts";
 import { identitiesInPkcs12, OldEncryptionError, trustedInPkcs12 } from "./pkcs12.ts";
-import { dateRefusal, isMeantFor, parseCertificate, type TlsRole } from "./x509.ts";
+import {
+  dateRefusal,
+  Extension,
+  hasBit,
+  isMeantFor,
+  KeyUsage,
+  parseCertificate,
+  type TlsRole,
+} from "./x509.ts";
 
 export interface Certificates {
   readonly options: SecureContextOptions;
@@ -121,8 +129,8 @@ export function readCertificates(
 
 /**
  * A private key and its certificate chain from a key store, both in PEM. Of several keys, this
- * takes one whose certificate is meant for the role, and preferably has not expired. So does Java's
- * X509KeyManagerImpl.
+ * takes one whose certificate is meant for the role, and preferably is valid now and may sign.
+ * So does Java's X509KeyManagerImpl.
  */
 function identityIn(bytes: Buffer, password: string, file: string, key: string, role: TlsRole) {
   const lacks = whatKeyStoreLacks(bytes);
@@ -136,8 +144,12 @@ function identityIn(bytes: Buffer, password: string, file: string, key: string, 
   if (identities.length === 0) throw unusable(file, key, "it has no private key");
 
   const fitting = identities.filter(({ cert }) => isMeantFor(parseCertificate(cert), role));
-  const current = fitting.find(({ cert }) => dateRefusal(parseCertificate(cert)) === null);
-  return current ?? fitting[0] ?? identities[0];
+  const usable = fitting.find(({ cert }) => {
+    const certificate = parseCertificate(cert);
+    const maySign = hasBit(certificate.raw, Extension.keyUsage, KeyUsage.digitalSignature) ?? true;
+    return maySign && dateRefusal(certificate) === null;
+  });
+  return usable ?? fitting[0] ?? identities[0];
 }
 
 /** The revocation lists of the trust store and of `crlLocation`. There must be at least one. */
