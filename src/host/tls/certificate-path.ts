@@ -109,10 +109,13 @@ export function policyRefusal(
   const policies = listsOf(Extension.policies).map((list) =>
     list.map((policy) => oidText(derChild(policy, 0))),
   );
-  const allowsAny = !path.some((extensions) => extensions.has(Extension.inhibitAnyPolicy));
+
+  // inhibitAnyPolicy concerns the certificates below the one that has it.
+  const allowsAny = (depth: number) =>
+    policies[depth]!.includes(ANY_POLICY) &&
+    !path.slice(depth + 1).some((extensions) => extensions.has(Extension.inhibitAnyPolicy));
   const isCommon = (oid: string) =>
-    (allowsAny || oid !== ANY_POLICY) &&
-    policies.every((list) => list.includes(oid) || (allowsAny && list.includes(ANY_POLICY)));
+    policies.every((list, depth) => allowsAny(depth) || (oid !== ANY_POLICY && list.includes(oid)));
   return policies.flat().some(isCommon)
     ? null
     : "its chain requires a certificate policy, but no policy is in all of its certificates";
