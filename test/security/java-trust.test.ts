@@ -24,6 +24,7 @@ import fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { LiveContext } from "../../src/host/tls/live-context.ts";
+import { withoutCycles } from "../../src/host/tls/stand-ins.ts";
 import { TlsTransport } from "../../src/host/tls/tls-transport.ts";
 import type { TlsRole } from "../../src/host/tls/x509.ts";
 import { DEFAULTS } from "../../src/server/config/keys/config-keys.ts";
@@ -31,6 +32,7 @@ import {
   buildChain,
   type Chain,
   type ChainCase,
+  CORRECT,
   chainCases,
   forgeryUnderCrossSigning,
   type Oddity,
@@ -64,18 +66,6 @@ const directory = mkdtempSync(join(tmpdir(), "zoetrope-java-trust-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 
 const keyOf = ({ key }: Chain) => key.export({ type: "pkcs8", format: "pem" }).toString();
-
-const CORRECT: ChainCase = {
-  peer: "client",
-  keyType: "ec",
-  intermediates: 1,
-  hasKeyIds: false,
-  oddities: [],
-  trustedDepth: 2,
-  namesake: "none",
-  presented: 2,
-  hasDecoy: false,
-};
 
 /** Combinations that are rare among the generated cases, and that were once accepted. */
 const ATTACKS: readonly ChainCase[] = [
@@ -225,4 +215,10 @@ test("the search for an issuer ends if two authorities have signed each other", 
   for (const peer of ["client", "server"] as const) {
     expect(await ourVerdict(forgeryUnderCrossSigning(), peer)).toContain("is refused");
   }
+});
+
+test("the shell is not given such authorities, on which Node would loop", () => {
+  const crossSigned = forgeryUnderCrossSigning().trusted.map(String);
+  const ordinary = own.trusted.map(String);
+  expect(withoutCycles([...crossSigned, ...ordinary])).toEqual(ordinary);
 });

@@ -19,6 +19,7 @@ import type { MutableSettings } from "../../server/config/settings.ts";
 import { StartError } from "../start-error.ts";
 import { hostMismatch } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";
+import { withoutCycles } from "../tls/stand-ins.ts";
 
 export interface ClientConfiguration {
   /** Options for `connect`; a missing one means a plain connection, or no login. */
@@ -122,7 +123,10 @@ function tlsOptions({ clientTls }: MutableSettings): ConnectionOptions {
   const { hostnameVerification } = clientTls;
   return {
     ...context.options,
-    ...(clientTls.trustStoreLocation === null ? { ca: trustedByDefault() } : {}),
+    ca:
+      clientTls.trustStoreLocation === null
+        ? trustedByDefault()
+        : withoutCycles(context.options.ca as string[]),
     checkServerIdentity: (host, certificate) =>
       hostnameVerification ? hostMismatch(certificate, [host]) : undefined,
   };

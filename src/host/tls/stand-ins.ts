@@ -31,6 +31,12 @@ export function withStandIns(options: SecureContextOptions): SecureContextOption
   return { ...options, ca };
 }
 
+/** For the shell, which leaves all verdicts to OpenSSL: it must not loop, so it trusts neither. */
+export function withoutCycles(pems: readonly string[]): string[] {
+  const trusted = pems.map(parseCertificate);
+  return pems.filter((_, at) => !isInCycle(trusted[at]!, trusted));
+}
+
 /** Whether the issuers of this certificate, and theirs in turn, can lead back to it. */
 function isInCycle(start: X509Certificate, trusted: readonly X509Certificate[]): boolean {
   const issuersOf = (one: X509Certificate) =>
