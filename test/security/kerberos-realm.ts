@@ -100,6 +100,11 @@ export class KerberosRealm implements AsyncDisposable {
     return file;
   }
 
+  /** Gives a principal another name. Its keys stay, so its old keytab still opens its tickets. */
+  rename(principal: string, name: string): void {
+    this.#run(ADMIN, "-r", this.name, "-q", `renprinc -force ${principal} ${name}`);
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#process?.kill();
     await this.#process;

@@ -136,6 +136,23 @@ describe.skipIf(!possible)(`Kerberos logins${unless(possible, missing)}`, () => 
     expect(await shell(realm, "alice", ensemble.addresses, "whoami")).toContain("sasl: alice");
   });
 
+  test("a ticket may name an alias of the server's account, as in Active Directory", async () => {
+    const name = "ALIAS.TEST";
+    await using realm = await KerberosRealm.start(
+      join(directory, name),
+      name,
+      "aes256-cts-hmac-sha1-96",
+    );
+    realm.keytab("alice");
+
+    // The keytab knows only the account, and the client asks for a ticket to the service's name.
+    const keytab = realm.keytab("account");
+    realm.rename("account", SERVICE);
+    await using ensemble = await serverOf(realm, keytab, `account@${name}`);
+
+    expect(await shell(realm, "alice", ensemble.addresses, "whoami")).toContain("sasl: alice");
+  });
+
   test.skipIf(!kazoo)(
     `kazoo, which also checks the server's identity${unless(kazoo, "kazoo, pure-sasl or kerberos")}`,
     async () => {

@@ -97,6 +97,15 @@ test("small requests are not delayed by Nagle's algorithm", async () => {
   );
 });
 
+test("a distant server gets longer to accept than Node's 250 ms for each address", async () => {
+  const connectSocket = vi.spyOn(Socket.prototype, "connect");
+  onTestFinished(() => connectSocket.mockRestore());
+
+  await openPair();
+  const [options] = connectSocket.mock.calls.flat(2);
+  expect(options).toHaveProperty("autoSelectFamilyAttemptTimeout", 2000);
+});
+
 /**
  * A key that protects nothing, and its self-signed certificate. The certificate is valid from 2000
  * to 2999, for the name localhost but not for its address. So these tests need no `openssl`.
