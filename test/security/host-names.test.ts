@@ -20,13 +20,16 @@ const PATTERNS = [
   "*.test",
   "*.a.test",
   "zk*.a.test",
-  "zk1*1.a.test",
+
   "zk1.*.test",
   "*.*.test",
 ];
 const ADDRESSES = ["0a000001", "0a000002", "fd000000000000000000000000000001"];
 /** A name that tries to look like two entries of Node's list. */
 const INJECTION = "x, DNS:zk1";
+
+/** Its two halves overlap in a host. Apache then crashes before it reads further alternatives. */
+const OVERLAPPING = "zk1*1.a.test";
 
 const name = fc.constantFrom(...HOSTS, ...PATTERNS, "zk1.a.test", INJECTION);
 const alternative = fc.oneof(
@@ -36,7 +39,7 @@ const alternative = fc.oneof(
 );
 const nameCases = fc.record({
   host: fc.constantFrom(...HOSTS),
-  commonNames: fc.array(name, { maxLength: 2 }),
+  commonNames: fc.array(fc.oneof(name, name, name, fc.constant(OVERLAPPING)), { maxLength: 2 }),
   alternatives: fc.array(alternative, { maxLength: 2 }),
 });
 
