@@ -10,7 +10,7 @@ import { writeJsonFile } from "../src/cli/json-files.ts";
 import { HAS_USAGE, NO_USAGE } from "./load/process-usage.ts";
 import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, resultFile } from "./paths.ts";
-import { hottestFunctions } from "./profile.ts";
+import { hottestFunctions } from "./profile/hottest.ts";
 import { clock, Progress } from "./report/progress.ts";
 import { resultTables } from "./report/table.ts";
 import { BenchResult, OURS, thisMachine } from "./results.ts";

@@ -107,7 +107,7 @@ export const command = commandLine(
   become worse by your change. Changed files are compared with HEAD, a branch with the commit at
   which it left main, and an unchanged main with the last recorded commit. That commit is built, and
   its servers alternate with those of the working tree. Takes up to five minutes, and needs a
-  machine that does nothing else.
+  machine that does nothing else. If something is slower, both are then profiled to show the cause.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
   undecided result is no failure.`,
@@ -176,7 +176,7 @@ export const command = commandLine(
   )
   .option(
     "--seconds <s>",
-    `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at ` +
+    `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at up to ` +
       `${LATENCY_LOAD.ratePerSecond} requests a second`,
     positive,
   )

@@ -186,6 +186,46 @@ const Change = S.Struct({
 });
 export type Change = typeof Change.Type;
 
+/** A function that takes longer than before. The times are µs per request, of all servers. */
+const GrownFunction = S.Struct({
+  /** Its name, file and line. */
+  label: S.String,
+  now: Quantity,
+  before: Quantity,
+
+  /** The caller that accounts for most of the growth; null if it is none of our functions. */
+  caller: S.NullOr(S.String),
+});
+export type GrownFunction = typeof GrownFunction.Type;
+
+/** A call in a flame graph: its µs per request now, including its own calls, and their growth. */
+export interface FlameNode {
+  readonly name: string;
+  readonly value: number;
+  readonly delta: number;
+  readonly children: readonly FlameNode[];
+}
+const FlameNode: S.Schema<FlameNode> = S.Struct({
+  name: S.String,
+  value: S.Number,
+  delta: S.Number,
+  children: S.Array(S.suspend(() => FlameNode)),
+});
+
+/** Why a figure is worse, as far as profiles of both revisions show it (comparison/cause.ts). */
+const Cause = S.Struct({
+  /** The name of the figure under whose load the servers were profiled. */
+  figure: S.String,
+
+  /** Sentences: what has become of the CPU time, and what the servers wait for more. */
+  findings: S.Array(S.String),
+
+  /** Those that have grown most come first. */
+  functions: S.Array(GrownFunction),
+  flames: FlameNode,
+});
+export type Cause = typeof Cause.Type;
+
 /** The file of a comparison of two revisions. */
 export const Comparison = S.Struct({
   date: S.String,
@@ -193,6 +233,9 @@ export const Comparison = S.Struct({
   now: S.String,
   before: S.String,
   changes: S.Array(Change),
+
+  /** null if nothing is worse under a load. */
+  cause: S.NullOr(Cause),
 });
 export type Comparison = typeof Comparison.Type;
 

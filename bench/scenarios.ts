@@ -83,10 +83,10 @@ function readsText(readPercent: number): string {
 export const RUN_SECONDS = 2;
 
 /**
- * The load whose latency is published has longer runs. In a run of 2 s, a single pause of 20 ms
- * delays one request in a hundred, and so decides the p99.
+ * The loads up to this rate have longer runs, because their latency is published. In a run of 2 s,
+ * a single pause of 20 ms delays one request in a hundred, and so decides the p99.
  */
-export const LATENCY_LOAD = { ratePerSecond: 5000, seconds: 30 };
+export const LATENCY_LOAD = { ratePerSecond: 5000, seconds: 15 };
 
 type Clients = Pick<LoadScenario, "sessions" | "outstanding">;
 
@@ -131,7 +131,7 @@ function byOfferedLoad(servers: number, sessions: number): LoadScenario[] {
     name: `${servers}-at${ratePerSecond}-r90`,
     title: `${serversText(servers)}, ${ratePerSecond.toLocaleString("en")} requests/s, 90% reads`,
     ratePerSecond,
-    seconds: ratePerSecond === LATENCY_LOAD.ratePerSecond ? LATENCY_LOAD.seconds : RUN_SECONDS,
+    seconds: ratePerSecond <= LATENCY_LOAD.ratePerSecond ? LATENCY_LOAD.seconds : RUN_SECONDS,
   }));
 }
 

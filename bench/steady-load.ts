@@ -113,7 +113,7 @@ export class SteadyLoad implements AsyncDisposable {
     const outcome = await this.#generator.run({
       opens: async () => {
         stepsBefore = await chartStepsOf(ensemble);
-        if (measuresStalls) watchStalls(ensemble);
+        if (measuresStalls) await watchStalls(ensemble);
       },
       closes: async () => {
         if (measuresStalls) stalls = await stallsOf(ensemble);

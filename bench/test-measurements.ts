@@ -18,7 +18,7 @@ export function loadMeasurement(scenario: string, system: string, cost = 1): Loa
     operationsPerSecond: 5000 / cost,
     latency,
     readLatency: latency,
-    writeLatency: null,
+    writeLatency: latency,
     curve: [0, 50, 90, 99, 99.9].map((percent) => [percent, 100 * cost + percent] as const),
     cpuMicrosPerOperation: 100 * cost,
     cpuMicrosByServer: [100 * cost],

@@ -50,7 +50,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   // The launcher starts a bundle. If one side runs without its launcher, the other must do so too.
   const isDirect = serverBuild !== null || slowdown !== null;
   const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
-  const now = zoetrope(CHECKOUT, { probe: false, build: serverBuild ?? build(CHECKOUT), slowdown });
+  const now = zoetrope(CHECKOUT, { build: serverBuild ?? build(CHECKOUT), slowdown });
   if (!HAS_USAGE) announce(NO_USAGE);
 
   if (against === null && commit === null) {
@@ -64,17 +64,17 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   }
 
   const other = buildRevision(revision, announce);
-  const before = zoetrope(other.directory, { probe: false, build: build(other.directory) });
+  const before = zoetrope(other.directory, { build: build(other.directory) });
 
-  const { changes } = await compare({ now, before }, options);
-  say(`${resultText(changes)}\n\nnow:    ${now.title}\nbefore: ${other.title}`);
+  const { changes, cause } = await compare({ now, before }, options);
+  say(`${resultText(changes, cause)}\n\nnow:    ${now.title}\nbefore: ${other.title}`);
 
   const html = out.replace(/(\.json)?$/, ".html");
   const titles = { now: now.title, before: `${other.title}, which is ${reason}` };
-  const comparison = { date, machine: thisMachine(), ...titles, changes };
+  const comparison = { date, machine: thisMachine(), ...titles, changes, cause };
   writeJsonFile(Comparison, out, comparison, 1);
   const { comparisonPage } = await import("./comparison-page.tsx");
-  writeFileSync(html, comparisonPage(comparison, baseline));
+  writeFileSync(html, await comparisonPage(comparison, baseline));
 
   say(`\nWritten: ${out}\n         ${html}`);
   return exitCodeOf(changes);
@@ -92,14 +92,14 @@ export async function recordRevision(options: RecordOptions): Promise<number> {
 
   const { directory, commit, committed } = buildRevision(revision, announce);
   const other = buildRevision(reference, announce);
-  const now = zoetrope(directory, { probe: false });
-  const before = zoetrope(other.directory, { probe: false });
+  const now = zoetrope(directory);
+  const before = zoetrope(other.directory);
 
-  const { changes, freeShare } = await compare(
+  const { changes, freeShare, cause } = await compare(
     { now, before },
     { ...options, loads: HEADLINE_LOADS },
   );
-  say(`${resultText(changes)}\n\nbefore: the reference, ${other.title}\n`);
+  say(`${resultText(changes, cause)}\n\nbefore: the reference, ${other.title}\n`);
   refuseIfBusy(freeShare);
 
   // Later comparisons accept the speed of the baseline, so a worse one needs a stated reason.

@@ -5,10 +5,12 @@
  */
 import { describe, expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
+import type { Turn } from "../load/jobs/job.ts";
+import { HAS_USAGE } from "../load/process-usage.ts";
 import type { Change } from "../results.ts";
 import { changesOf, mayEndEarly, maySkipLoad } from "./compare.ts";
 import { comparisonPage } from "./comparison-page.tsx";
-import { figuresOf, type Observed, P99 } from "./figures.ts";
+import { figuresOf, type Observed } from "./figures.ts";
 import { HEADLINE_LOADS, type LoadName } from "./loads.ts";
 import type { Pass } from "./pass.ts";
 import { conclusionOf, exitCodeOf, headlinesOf, resultText } from "./report.ts";
@@ -27,8 +29,8 @@ interface World {
 
   readonly freeShare?: number;
 
-  /** The µs by which the load generator itself is late. */
-  readonly lateP99?: number;
+  /** The ms by which the load generator itself is late. */
+  readonly lateMs?: number;
 
   /** The share of a core that the load generator uses. */
   readonly generatorShare?: number;
@@ -37,8 +39,36 @@ interface World {
 /** The noise of real passes on a quiet machine with two cores. */
 const QUIET = 0.05;
 
+/** Latencies with this median and this p99. */
+const latencies = (p50: number, p99: number) => [p50, p50, p50, p99, p99];
+
+const TURN: Turn = {
+  seconds: 0.1,
+  requests: 1000,
+  serverCpu: 1,
+  generatorCpu: [0],
+  reads: latencies(80, 400),
+  writes: latencies(800, 3000),
+  lateMs: 0,
+};
+
+/** Compares two passes in which all turns of these loads are `TURN`, except for those given. */
+function compareTurns(loads: readonly LoadName[], changed: readonly Turn[]): Change[] {
+  const observed = (last: readonly Turn[]): Observed => {
+    const turns = [...new Array<Turn>(16 - last.length).fill(TURN), ...last];
+    const byLoad = Object.fromEntries(loads.map((load) => [load, turns]));
+    return { turns: byLoad, start: { cpuMs: 1, bytes: 1 } };
+  };
+
+  const pass = { now: observed(changed), before: observed([]), freeShare: 1 };
+  return changesOf([pass, pass], figuresOf(loads));
+}
+
+const worseNames = (changes: Change[]) =>
+  changes.filter(({ verdict }) => verdict === "worse").map(({ name }) => name);
+
 function simulate(seed: number, world: World): Change[] {
-  const { noise = QUIET, slowdown = {}, freeShare = 1, lateP99 = 0, generatorShare = 0.4 } = world;
+  const { noise = QUIET, slowdown = {}, freeShare = 1, lateMs = 0, generatorShare = 0.4 } = world;
   const random = new Random(seed);
 
   // Nearly normal, but one value in 50 is disturbed three times as much.
@@ -50,10 +80,11 @@ function simulate(seed: number, world: World): Change[] {
   const observe = (slower: NonNullable<World["slowdown"]>, loads: LoadName[]): Observed => {
     const turnsOf = (load: LoadName) => {
       const time = (slower[load] ?? 1) * factor(load === "sustained" ? 2.5 * noise : noise);
-      const p99 = 4000 * (slower[load] ?? 1) * factor(3 * noise);
-      const latency = { p50: 500 * time, p99, lateP99 };
-      const cpu = { serverCpu: factor(noise), generatorCpu: generatorShare * time };
-      return [{ seconds: time, requests: 1000, ...cpu, ...latency }];
+      const tail = (times: number) => (slower[load] ?? 1) * factor(times * noise);
+      const reads = load === "latency" ? latencies(80 * time, 400 * tail(3)) : [];
+      const writes = load === "latency" ? latencies(800 * time, 4000 * tail(5)) : [];
+      const cpu = { serverCpu: factor(noise), generatorCpu: [generatorShare * time] };
+      return [{ seconds: time, requests: 1000, ...cpu, reads, writes, lateMs }];
     };
     return {
       turns: Object.fromEntries(loads.map((load) => [load, turnsOf(load)])),
@@ -122,18 +153,14 @@ describe("an undecided figure says why", () => {
 
   test("it says what is known: the worse end of its interval", () => {
     const observed = (requests: number): Observed => ({
-      turns: {
-        reads: [
-          { seconds: 1, requests, serverCpu: 1, generatorCpu: 0, p50: 1, p99: 1, lateP99: 0 },
-        ],
-      },
+      turns: { reads: [{ ...TURN, requests }] },
       start: { cpuMs: 1, bytes: 1 },
     });
     const before = observed(100);
     const passes = [90, 95, 100, 105].map((now) => ({ now: observed(now), before, freeShare: 1 }));
 
     const changes = changesOf(passes, figuresOf(["reads"]));
-    expect(changes[0]?.low).toBeCloseTo(-0.124, 3);
+    expect(changes[0]?.low).toBeCloseTo(-0.128, 3);
     expect(headings(changes)).toEqual(["Throughput: UNDECIDED, at most 13 % slower"]);
   });
 
@@ -142,9 +169,9 @@ describe("an undecided figure says why", () => {
   });
 
   test("a p99 that is the machine's own queue is undecided", () => {
-    const conclusion = conclusionOf(simulate(1, { lateP99: 20_000, noise: 0.001 }));
+    const conclusion = conclusionOf(simulate(1, { lateMs: 20, noise: 0.001 }));
     expect(conclusion[1]).toMatch(
-      /^UNDECIDED: latency, p99\. This p99 mostly measures the machine/,
+      /^UNDECIDED: latency of reads, p99; latency of writes, p99\. This p99 mostly measures the machine/,
     );
   });
 
@@ -158,47 +185,33 @@ describe("an undecided figure says why", () => {
 });
 
 test("a turn in which the machine has stalled does not count for the p99", () => {
-  const turn = {
-    seconds: 1,
-    requests: 1,
-    serverCpu: 1,
-    generatorCpu: 0,
-    p50: 500,
-    p99: 3000,
-    lateP99: 0,
-  };
-  const turns = { latency: [turn, { ...turn, p99: 20_000, lateP99: 15_000 }] };
-  expect(P99.read({ turns, start: { cpuMs: 1, bytes: 1 } })).toBeCloseTo(3000);
+  const stalled = { ...TURN, reads: latencies(80, 20_000), lateMs: 15 };
+  expect(worseNames(compareTurns(["latency"], [stalled]))).toEqual([]);
 });
 
 test("a server's stall in only one turn of each pass makes throughput and latency slower", () => {
-  const turn = {
-    seconds: 0.1,
-    requests: 1000,
-    serverCpu: 1,
-    generatorCpu: 0,
-    p50: 500,
-    p99: 3000,
-    lateP99: 0,
-  };
-  const observed = (last: typeof turn): Observed => {
-    const turns = [...new Array<typeof turn>(15).fill(turn), last];
-    return { turns: { throughput: turns, latency: turns }, start: { cpuMs: 1, bytes: 1 } };
-  };
-
-  const now = observed({ ...turn, seconds: 0.4, p99: 300_000 });
-  const pass = { now, before: observed(turn), freeShare: 1 };
-  const changes = changesOf([pass, pass], figuresOf(["throughput", "latency"]));
+  const stall = { ...TURN, seconds: 0.4, reads: latencies(150_000, 300_000) };
+  const changes = compareTurns(["throughput", "latency"], [stall]);
   expect(headings(changes)).toEqual(["Throughput: SLOWER", "Latency: SLOWER"]);
 });
 
-test("the page has the headlines, all figures, and the history with its reasons", () => {
+test.for([
+  [{ reads: latencies(80, 1200) }, "latency of reads, p99"],
+  [{ reads: latencies(160, 400) }, "latency of reads, p50"],
+  [{ writes: latencies(1000, 3000) }, "latency of writes, p50"],
+  [{ writes: latencies(800, 6000) }, "latency of writes, p99"],
+] as const)("%j makes only the %s slower", ([slower, name]) => {
+  const turns = new Array<Turn>(16).fill({ ...TURN, ...slower });
+  expect(worseNames(compareTurns(["latency"], turns))).toEqual([name]);
+});
+
+test("the page has the headlines, all figures, and the history with its reasons", async () => {
   const changes = simulate(1, { slowdown: { reads: 2 }, noise: 0.001 });
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
   const commit = { revision: "abcdef0123", committed: "2025-12-31T10:00:00.000Z", machine };
 
-  const html = comparisonPage(
-    { date: "2026-01-02T03:04", machine, now: "<b>now", before: "before", changes },
+  const html = await comparisonPage(
+    { date: "2026-01-02T03:04", machine, now: "<b>now", before: "before", changes, cause: null },
     { reference: "0123456789", recorded: [{ ...commit, changes, reason: "a good reason" }] },
   );
 
@@ -214,5 +227,15 @@ test("a throughput that the load generator has limited is never called not slowe
   const changes = simulate(1, { noise: 0.01, generatorShare: 0.97 });
 
   expect(headings(changes).slice(0, 2)).toEqual(["Throughput: UNDECIDED", "Latency: not slower"]);
-  expect(changes[0]!.doubt).toContain("The load generator was the limit: it used 97 %");
+  expect(changes[0]!.doubt).toContain(
+    "The load generator was the limit: one of its processes used 97 %",
+  );
+});
+
+test.skipIf(!HAS_USAGE)("nor is one for which it has worked more than the servers", () => {
+  const turns = new Array<Turn>(16).fill({ ...TURN, serverCpu: 0.1, generatorCpu: [0.06, 0.06] });
+  expect(compareTurns(["reads"], turns)[0]).toMatchObject({
+    verdict: "undecided",
+    doubt: expect.stringContaining("more CPU time than the servers"),
+  });
 });

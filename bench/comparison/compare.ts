@@ -3,10 +3,13 @@
  * the time is over.
  */
 import { mean } from "d3-array";
+import { HAS_USAGE } from "../load/process-usage.ts";
 import { median } from "../measurement.ts";
 import { Countdown } from "../report/progress.ts";
-import type { Change, Estimate } from "../results.ts";
-import { type Figure, figuresOf, isStalled, limitOfGenerator, P99 } from "./figures.ts";
+import type { Cause, Change, Estimate } from "../results.ts";
+import { causeOf } from "./cause.ts";
+import { cpuTime, type Figure, figuresOf, isStalled, limitOfGenerator } from "./figures.ts";
+import type { Inspected } from "./inspection.ts";
 import type { LoadName } from "./loads.ts";
 import { describeLoad, isBusy } from "./machine.ts";
 import { type Pass, type PassOptions, passesOf, type Sides } from "./pass.ts";
@@ -20,6 +23,12 @@ const MIN_PASSES_TO_END_EARLY = 4;
 
 /** After these passes, the rest of the time goes to the loads that are still undecided. */
 const PASSES_WITH_ALL_LOADS = 6;
+
+/**
+ * V8 does not compile a program in the same way twice. So two ensembles of one revision differ by
+ * about this share for as long as they live, which the spread of the passes cannot show.
+ */
+const PROCESS_VARIATION = 0.03;
 
 /** With the time that npm and the compiler need, a comparison takes at most about five minutes. */
 export const MINUTES = 4.75;
@@ -36,9 +45,12 @@ export interface Compared {
 
   /** The share of the machine's CPU time that other programs have left free. */
   readonly freeShare: number;
+
+  /** Why a figure is worse; null if none is. */
+  readonly cause: Cause | null;
 }
 
-/** Shows its progress on standard error. */
+/** Shows its progress on standard error. Both sides must have the probe. */
 export async function compare(sides: Sides, options: CompareOptions): Promise<Compared> {
   const { minutes, loads, isEnough } = options;
   const figures = figuresOf(loads);
@@ -48,21 +60,46 @@ export async function compare(sides: Sides, options: CompareOptions): Promise<Co
   countdown.beginStep("starting the servers, a warm-up, and pass 1");
   let startedMs = performance.now();
 
+  let cause: Cause | null = null;
   const maySkip = (load: LoadName) => maySkipLoad(load, passes, figures);
   const series = passesOf([sides.now, sides.before], { ...options, maySkip });
-  for await (const { observed, freeShare } of series) {
+  for await (const { observed, freeShare, inspectUnder } of series) {
     passes.push({ now: observed[0]!, before: observed[1]!, freeShare });
 
     const passMs = performance.now() - startedMs;
     const hasTime = performance.now() + passMs <= countdown.endMs;
-    if (passes.length >= MIN_PASSES && !hasTime) break;
-    if (mayEndEarly(passes, figures, isEnough)) break;
+    if ((passes.length >= MIN_PASSES && !hasTime) || mayEndEarly(passes, figures, isEnough)) {
+      cause = await findCause(passes, figures, (load) => {
+        countdown.beginStep("something is slower, so both revisions are profiled for 20 s");
+        return inspectUnder(load);
+      });
+      break;
+    }
 
     countdown.beginStep(`pass ${passes.length + 1}${undecidedText(passes, figures)}`);
     startedMs = performance.now();
   }
 
-  return { changes: changesOf(passes, figures), freeShare: freeShareOf(passes) };
+  return { changes: changesOf(passes, figures), freeShare: freeShareOf(passes), cause };
+}
+
+/** Inspects the servers under the load of a figure that is worse; null if there is none. */
+async function findCause(
+  passes: readonly Pass[],
+  figures: readonly Figure[],
+  inspectUnder: (load: LoadName) => Promise<Inspected[]>,
+): Promise<Cause | null> {
+  const worse = figures.filter(
+    (figure) => figure.load !== null && changesOf(passes, [figure])[0]!.verdict === "worse",
+  );
+
+  // The first figures are the throughputs, whose loads give a profiler the most samples.
+  const figure = worse[0];
+  if (figure?.load == null) return null;
+
+  const cpu = HAS_USAGE ? changesOf(passes, [cpuTime(figure.load)])[0]! : null;
+  const [now, before] = await inspectUnder(figure.load);
+  return causeOf(figure.name, cpu, { now: now!, before: before! });
 }
 
 export function mayEndEarly(
@@ -117,7 +154,7 @@ export function changesOf(all: readonly Pass[], figures: readonly Figure[]): Cha
     const { name, group, unit, load, read } = figure;
     const passes = all.filter(({ now }) => load === null || now.turns[load] !== undefined);
     const ratios = passes.map(({ now, before }) => read(now) / read(before));
-    const estimate = estimateOf(ratios);
+    const estimate = estimateOf(ratios, PROCESS_VARIATION);
 
     // The median of "now" could contradict the estimate, which compares the revisions pass by pass.
     const before = median(passes.map((pass) => read(pass.before)));
@@ -169,7 +206,7 @@ function whatHidesChange(figure: Figure, passes: readonly Pass[]): string | null
     );
   }
 
-  if (figure !== P99) return null;
+  if (!figure.isTail) return null;
 
   const stalledShareOf = (side: keyof Sides): number => {
     const turns = passes.flatMap((pass) => pass[side].turns.latency ?? []);

@@ -3,12 +3,26 @@
  * three headlines. All figures follow, and then the history of the recorded commits.
  */
 import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
+import { inCheckout } from "../../harness/checkout.ts";
+import { bundle } from "../../harness/pages/bundle.ts";
 import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
+import { Data } from "../../harness/pages/viewer-document.tsx";
 import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
-import type { Baseline, Change, Comparison, Verdict } from "../results.ts";
+import type { Baseline, Cause, Change, Comparison, Verdict } from "../results.ts";
 import { FIGURES, HEADLINES } from "./figures.ts";
-import { cells, conclusionOf, HEAD, headlinesOf, intervalText, NOTES } from "./report.ts";
+import {
+  causeTitle,
+  cells,
+  conclusionOf,
+  FUNCTIONS_HEAD,
+  functionCells,
+  functionsNote,
+  HEAD,
+  headlinesOf,
+  intervalText,
+  NOTES,
+} from "./report.ts";
 import { percent } from "./statistics.ts";
 
 /** The plot extends to a change of 30 % to 100 %. Larger changes are drawn at its edge. */
@@ -25,8 +39,9 @@ const COLOURS: Readonly<Record<Verdict, string>> = {
 const colourOf = ({ verdict }: { readonly verdict: Verdict }) => COLOURS[verdict];
 
 /** Returns a self-contained HTML document. */
-export function comparisonPage(comparison: Comparison, baseline: Baseline): string {
-  const { now, before, changes } = comparison;
+export async function comparisonPage(comparison: Comparison, baseline: Baseline): Promise<string> {
+  const { now, before, changes, cause } = comparison;
+  const code = cause && (await bundle(inCheckout("bench/profile/flame-graph-main.ts")));
 
   const heading = headlinesOf(changes).map(({ heading, verdict, meaning }) => (
     <>
@@ -36,7 +51,7 @@ export function comparisonPage(comparison: Comparison, baseline: Baseline): stri
   ));
 
   return benchDocument(
-    { ...comparison, heading, about: [`now: ${now}`, `before: ${before}`] },
+    { ...comparison, code, heading, about: [`now: ${now}`, `before: ${before}`] },
     <>
       <Section title="All figures" note={NOTES.join(" ")}>
         <Table
@@ -48,6 +63,7 @@ export function comparisonPage(comparison: Comparison, baseline: Baseline): stri
           <p>{text}</p>
         ))}
       </Section>
+      {cause && <Profile {...cause} />}
       <Section title="The changes, with their 95 % confidence intervals">
         <Intervals changes={changes} />
       </Section>
@@ -63,6 +79,32 @@ export function historyPage(baseline: Baseline): string {
     <main>
       <History {...baseline} />
     </main>,
+  );
+}
+
+/** The cause of a slowdown. The page's script draws the flame graph. */
+function Profile(cause: Cause) {
+  const rows = cause.functions.map((grown) => ({ cells: functionCells(grown) }));
+
+  return (
+    <>
+      <Section title={causeTitle(cause)}>
+        {[...cause.findings, functionsNote(cause)].map((text) => (
+          <p>{text}</p>
+        ))}
+        {rows.length > 0 && <Table head={FUNCTIONS_HEAD} rows={rows} />}
+      </Section>
+      <Section
+        title="Differential flame graph"
+        note={
+          "Each box is a function, with the functions that it calls below it. Its width is its " +
+          "time now. Red takes longer per request than before, and blue less. Click a box to zoom."
+        }
+      >
+        <div id="flame-graph" />
+        <Data id="flames" json={JSON.stringify(cause.flames)} />
+      </Section>
+    </>
   );
 }
 

@@ -2,7 +2,7 @@
  * The figures by which `npm run bench` compares two revisions. Each belongs to a group. Three
  * groups are the headlines: throughput, latency and round trip.
  */
-import { mean, sum } from "d3-array";
+import { max, mean, quantile, sum, transpose } from "d3-array";
 import type { Turn } from "../load/jobs/job.ts";
 import { HAS_USAGE } from "../load/process-usage.ts";
 import { isGeneratorSaturated } from "../measurement.ts";
@@ -23,8 +23,8 @@ export const GROUPS = {
     `The most requests a second that 3 servers answer, to ${LOADS.throughput.sessions} sessions ` +
     `with ${LOADS.throughput.outstanding} requests in progress each.`,
   Latency:
-    "The time from when a request was due until its answer, at a fixed " +
-    `${FIXED_RATE.toLocaleString("en")} requests a second with 90 % reads.`,
+    `The time from a request to its response, at ${FIXED_RATE.toLocaleString("en")} requests a ` +
+    "second with 90 % reads, which arrive independently.",
   "Round trip":
     `The mean time of a request, for ${LOADS["round-trip"].sessions} clients that wait for each ` +
     "answer, with 90 % reads. It shows waiting for disks and peers.",
@@ -49,19 +49,25 @@ export interface Figure {
   /** "Not slower" means that a loss of this share is ruled out. */
   readonly tolerance: number;
 
+  /** Whether it is a p99, which the stalls of the machine can hide. */
+  readonly isTail?: true;
+
   readonly read: (observed: Observed) => number;
 }
 
 const TOLERANCE = 0.1;
 
-/** A p99 rests on few requests, so it varies much more than the other figures. */
-const TOLERANCE_OF_P99 = 0.25;
+/** A p99 rests on few requests, so it varies much more than the others. Writes are the fewest. */
+const TOLERANCE_OF_P99 = { reads: 0.25, writes: 0.4 };
 
-/** So does one long turn, because the speed of the machine does not cancel out in it. */
+/** One long turn varies more too, because the speed of the machine does not cancel out in it. */
 const TOLERANCE_OF_SUSTAINED = 0.15;
 
-/** The load generator is late by this many µs only if the machine has left it without a core. */
-const STALL_MICROS = 4000;
+/** The load generator is late by this many ms only if the machine has left it without a core. */
+const STALL_MS = 4;
+
+/** A p99 needs at least this many requests. */
+const MIN_IN_PERIOD = 100;
 
 function underLoad(
   load: LoadName,
@@ -78,33 +84,58 @@ const perSecond = (turns: readonly Turn[]) =>
 const cpuMicros = (turns: readonly Turn[]) =>
   (1e6 * sum(turns, ({ serverCpu }) => serverCpu)) / sum(turns, ({ requests }) => requests);
 
-const typicalP50 = (turns: readonly Turn[]) =>
-  Math.exp(mean(turns, ({ p50 }) => Math.log(p50)) ?? Number.NaN);
-
 /** Whether the turn's p99 shows the machine's own queue, in which the generator has waited too. */
-export function isStalled({ lateP99 }: Turn): boolean {
-  return lateP99 >= STALL_MICROS;
+export function isStalled({ lateMs }: Turn): boolean {
+  return lateMs >= STALL_MS;
 }
 
-/** The mean of the turns' p99. Stalled turns are left out, unless there are no others. */
-function meanP99(turns: readonly Turn[]): number {
+/**
+ * The latencies of consecutive turns, in periods that have enough of them for a p99. Stalled turns
+ * are left out, unless there are no others.
+ */
+function periodsOf(turns: readonly Turn[], kind: "reads" | "writes"): number[][] {
   const counted = turns.every(isStalled) ? turns : turns.filter((turn) => !isStalled(turn));
-  return mean(counted, ({ p99 }) => p99) ?? Number.NaN;
+
+  const periods: number[][] = [[]];
+  for (const turn of counted) {
+    if (periods.at(-1)!.length >= MIN_IN_PERIOD) periods.push([]);
+    periods.at(-1)!.push(...turn[kind]);
+  }
+
+  const isLastShort = periods.length > 1 && periods.at(-1)!.length < MIN_IN_PERIOD;
+  const rest = isLastShort ? periods.pop()! : [];
+  periods.at(-1)!.push(...rest);
+  return periods;
+}
+
+/**
+ * The geometric mean of a percentile over short periods. The p99 of a whole pass would jump by a
+ * factor of ten, depending on whether the servers collect their garbage once more in it.
+ */
+function latency(kind: "reads" | "writes", percent: 50 | 99): Figure {
+  const read = (turns: readonly Turn[]): number => {
+    const values = periodsOf(turns, kind).map((period) => quantile(period, percent / 100));
+    return Math.exp(mean(values, (micros) => micros && Math.log(micros)) ?? Number.NaN);
+  };
+
+  const name = `latency of ${kind}, p${percent}`;
+  const figure = underLoad("latency", { name, group: "Latency", unit: "µs" }, read);
+  return percent === 99 ? { ...figure, tolerance: TOLERANCE_OF_P99[kind], isTail: true } : figure;
 }
 
 function capacity(load: LoadName, group: Group, name: string = load): Figure {
   return underLoad(load, { name, group, unit: "/s" }, perSecond);
 }
 
+/** The CPU time of all servers for one request. */
+export function cpuTime(load: LoadName, name = "CPU time"): Figure {
+  return underLoad(load, { name, group: "Costs", unit: "µs" }, cpuMicros);
+}
+
 function atStart(name: string, unit: Unit, key: keyof Observed["start"]): Figure {
   const read = ({ start }: Observed) => start[key];
   return { name, group: "Costs", unit, load: null, tolerance: TOLERANCE, read };
 }
-
-export const P99: Figure = {
-  ...underLoad("latency", { name: "latency, p99", group: "Latency", unit: "µs" }, meanP99),
-  tolerance: TOLERANCE_OF_P99,
-};
 
 export const FIGURES: readonly Figure[] = [
   capacity("throughput", "Throughput", "throughput, 90 % reads"),
@@ -114,8 +145,10 @@ export const FIGURES: readonly Figure[] = [
   },
   capacity("reads", "Throughput", "throughput, reads only"),
 
-  underLoad("latency", { name: "latency, p50", group: "Latency", unit: "µs" }, typicalP50),
-  P99,
+  latency("reads", 50),
+  latency("reads", 99),
+  latency("writes", 50),
+  latency("writes", 99),
 
   underLoad(
     "round-trip",
@@ -128,8 +161,8 @@ export const FIGURES: readonly Figure[] = [
   capacity("create-and-delete", "Other requests"),
   capacity("multi", "Other requests"),
 
-  underLoad("throughput", { name: "CPU time, saturated", group: "Costs", unit: "µs" }, cpuMicros),
-  underLoad("latency", { name: "CPU time, fixed rate", group: "Costs", unit: "µs" }, cpuMicros),
+  cpuTime("throughput", "CPU time, saturated"),
+  cpuTime("latency", "CPU time, light load"),
   atStart("CPU time of a start", "ms", "cpuMs"),
   atStart("memory after a start", "bytes", "bytes"),
 ];
@@ -148,12 +181,18 @@ export function limitOfGenerator(
   if (unit !== "/s" || load === null) return null;
 
   const turns = passes.flatMap((observed) => observed.turns[load] ?? []);
-  const share = sum(turns, (turn) => turn.generatorCpu) / sum(turns, (turn) => turn.seconds);
-  if (!isGeneratorSaturated(share)) return null;
+  const byProcess = transpose<number>(turns.map((turn) => turn.generatorCpu)).map((it) => sum(it));
+  const busiest = (max(byProcess) ?? 0) / sum(turns, (turn) => turn.seconds);
 
+  // If they share the cores, the generator's part of the work dilutes a change of the servers.
+  const outweighs = HAS_USAGE && sum(byProcess) > sum(turns, (turn) => turn.serverCpu);
+  if (!isGeneratorSaturated(busiest) && !outweighs) return null;
+
+  const usage = outweighs
+    ? "it used more CPU time than the servers"
+    : `one of its processes used ${Math.round(100 * busiest)} % of a core`;
   return (
-    `The load generator was the limit: it used ${Math.round(100 * share)} % of its one core, so ` +
-    "the servers may be able to do more. Go by their CPU time, or give the bench fewer cores " +
-    "(on Linux: taskset -c 0,1 npm run bench)."
+    `The load generator was the limit: ${usage}, so the servers may be able to do more. ` +
+    "Go by their CPU time."
   );
 }

@@ -4,8 +4,11 @@ import type { Work } from "../load/requests.ts";
 
 export const SERVERS = 3;
 
-/** Requests a second at which latency is measured. They keep more than one core busy. */
-export const FIXED_RATE = 10_000;
+/**
+ * Requests a second at which latency is measured. The machine is then mostly idle, so a request
+ * seldom waits for a core, and no other request ends a needless wait early.
+ */
+export const FIXED_RATE = 2000;
 
 const READ_HEAVY: Work = { kind: "mix", readPercent: 90, valueBytes: 1024, nodes: 1000 };
 
@@ -32,7 +35,7 @@ export const LOADS = {
   sustained: { ...SATURATING, rounds: 1, turnMs: 2500 },
 
   reads: { ...SATURATING, work: { ...READ_HEAVY, readPercent: 100 }, rounds: 20, turnMs: 50 },
-  latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 24 },
+  latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 24, turnMs: 150 },
 
   // A saturated server has other work while it waits for a timer, its disk or a peer. So waiting
   // shows only with few clients: here one on each follower, with one request at a time.

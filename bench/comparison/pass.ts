@@ -10,6 +10,7 @@ import { cpuSeconds, residentBytes } from "../load/process-usage.ts";
 import { LoadGenerator, runLoad } from "../load/run-load.ts";
 import { type MeasuredSystem, purgeOldFiles, startSystem } from "../systems/system.ts";
 import type { Observed } from "./figures.ts";
+import { inspect } from "./inspection.ts";
 import { BYSTANDERS, LOADS, type LoadName, SERVERS, UNREAD_NODES } from "./loads.ts";
 import { measureFreeShare } from "./machine.ts";
 
@@ -44,7 +45,8 @@ const SETTINGS = [
 
 /**
  * Measures one or two systems, pass after pass, until the caller leaves its loop. With the usual
- * loads, a pass takes about 12 s for each system.
+ * loads, a pass takes about 12 s for each system. After a pass, `inspectUnder` can look inside
+ * the same servers, if they have the probe.
  * @throws Error if servers do not start, or refuse requests
  */
 export async function* passesOf(systems: readonly MeasuredSystem[], options: PassOptions) {
@@ -72,6 +74,11 @@ async function* passesUntilElection(systems: readonly MeasuredSystem[], options:
     bystanders: BYSTANDERS,
   });
 
+  const inspectUnder = (load: LoadName) => {
+    const only = loads.indexOf(load);
+    return inspect(ensembles, async () => (await generator.run({}, { only }))[only]!);
+  };
+
   // This pass only warms the servers up.
   await generator.run();
 
@@ -86,7 +93,7 @@ async function* passesUntilElection(systems: readonly MeasuredSystem[], options:
       const turns = loads.map((name, at) => [name, outcome[at]![side]]);
       return { start, turns: Object.fromEntries(turns) };
     });
-    yield { observed, freeShare };
+    yield { observed, freeShare, inspectUnder };
   } while ((await leadersOf(ensembles)) === leaders);
 }
 
@@ -106,7 +113,7 @@ async function measureStart(
   system: MeasuredSystem,
   dataDir: string | null,
 ): Promise<Observed["start"]> {
-  await using standalone = await start(system, 1, dataDir);
+  await using standalone = await start(system.unprobed ?? system, 1, dataDir);
   const { pid } = standalone.server(1);
   return { cpuMs: cpuSeconds(pid) * 1000, bytes: residentBytes(pid) };
 }

@@ -4,7 +4,7 @@
  */
 import { formatTable } from "../../src/cli/table.ts";
 import { inUnit } from "../report/table.ts";
-import type { Change, Verdict } from "../results.ts";
+import type { Cause, Change, GrownFunction, Verdict } from "../results.ts";
 import { GROUPS, HEADLINES } from "./figures.ts";
 import { percent } from "./statistics.ts";
 
@@ -13,8 +13,9 @@ export const HEAD = ["", "now", "before", "change", "95 % confidence interval", 
 /** The sentences below the table. */
 export const NOTES = [
   GROUPS.Costs,
-  'The p99 is the mean of the p99 of short turns. "Sustained" is one long turn with 90 % reads.',
-  '"Not slower" rules out a loss of 10 %; for the p99 of 25 %, and for "sustained" of 15 %.',
+  'A latency is that of a typical short period. "Sustained" is one long turn with 90 % reads.',
+  "A read that waits behind a write of its own session counts as a read, including that wait.",
+  '"Not slower" rules out a loss of 10 %; for "sustained" 15 %; for a p99 25 % (reads) or 40 %.',
 ];
 
 /** The verdict on a group is the first of these that one of its figures has. */
@@ -39,14 +40,43 @@ export function headlinesOf(changes: readonly Change[]): Headline[] {
 }
 
 /** The whole result for a terminal. */
-export function resultText(changes: readonly Change[]): string {
+export function resultText(changes: readonly Change[], cause: Cause | null = null): string {
   const paragraphs = [
     headlinesOf(changes).map(({ heading, meaning }) => `${heading}\n  ${meaning}`),
     formatTable([HEAD, ...changes.map(cells)], { right: [1, 2, 3, 4] }),
     NOTES,
     conclusionOf(changes),
+    ...(cause === null ? [] : causeParagraphs(cause)),
   ];
   return paragraphs.map((lines) => lines.join("\n")).join("\n\n");
+}
+
+export function causeTitle({ figure }: Cause): string {
+  return `Where the time goes, under the load of "${figure}"`;
+}
+
+export const FUNCTIONS_HEAD = ["growth", "now", "before", "function", "mostly called by"];
+
+/** What the table of functions shows; or that it is empty. */
+export function functionsNote({ functions }: Cause): string {
+  return functions.length === 0
+    ? "No function takes measurably longer."
+    : "These functions grew most, in µs per request on all servers. Their calls of Node.js and " +
+        "of libraries are included.";
+}
+
+/** One row in the order of `FUNCTIONS_HEAD`. */
+export function functionCells({ label, now, before, caller }: GrownFunction): string[] {
+  return [`+${(now - before).toFixed(2)}`, now.toFixed(2), before.toFixed(2), label, caller ?? ""];
+}
+
+function causeParagraphs(cause: Cause): string[][] {
+  const rows = cause.functions.map(functionCells);
+  const table = rows.length > 0 ? formatTable([FUNCTIONS_HEAD, ...rows], { right: [0, 1, 2] }) : [];
+  return [
+    [`${causeTitle(cause)}:`, ...cause.findings.map((finding) => `  ${finding}`)],
+    [functionsNote(cause), ...table],
+  ];
 }
 
 /** One row of the table, in the order of `HEAD`. */

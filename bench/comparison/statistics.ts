@@ -19,12 +19,13 @@ function studentOf(degrees: number): number {
 /**
  * Returns the geometric mean of the ratios as a change, with its 95 % confidence interval.
  * @param ratios now / before; there must be at least two
+ * @param unseenRadius the uncertainty from errors that all ratios have in common
  */
-export function estimateOf(ratios: readonly number[]): Estimate {
+export function estimateOf(ratios: readonly number[], unseenRadius = 0): Estimate {
   const logs = ratios.map(Math.log);
   const centre = mean(logs) ?? Number.NaN;
   const error = (deviation(logs) ?? Number.NaN) / Math.sqrt(logs.length);
-  const radius = studentOf(logs.length - 1) * error;
+  const radius = Math.hypot(studentOf(logs.length - 1) * error, unseenRadius);
 
   return {
     change: Math.expm1(centre),

@@ -6,9 +6,11 @@
  * the job, and at certain moments of a run, such as the start of the measured window.
  */
 import { on } from "node:events";
+import { required } from "../../src/common/assert.ts";
 import { failover } from "./jobs/failover.ts";
 import type { FromGenerator, GoOn, Job, JobContext, OutcomeOf } from "./jobs/job.ts";
 import { manySessions } from "./jobs/sessions.ts";
+import { openShare } from "./jobs/share.ts";
 import { load, prepare } from "./jobs/steady.ts";
 import { prepareTurns } from "./jobs/turns.ts";
 import { heldWatches } from "./jobs/watching.ts";
@@ -40,6 +42,10 @@ async function runnerOf(job: Job): Promise<(goOn: GoOn) => Promise<OutcomeOf[Job
       return () => load(job, context);
     case "turns":
       return prepareTurns(job, context);
+    case "share": {
+      const runTurn = await openShare(job.groups, context.fail);
+      return ({ turn }) => runTurn(required(turn, "Each run of a share is given its turn."));
+    }
     case "held-watches":
       return () => heldWatches(job, context);
     case "sessions":

@@ -18,7 +18,10 @@ export interface Latencies {
   readonly curve: readonly (readonly [number, number])[];
 }
 
-export function recordLatency(histogram: RecordableHistogram, micros: number): void {
+/** What latencies are recorded in. */
+export type Recorder = Pick<RecordableHistogram, "record">;
+
+export function recordLatency(histogram: Recorder, micros: number): void {
   // The histogram accepts only positive integers.
   histogram.record(micros < 1 ? 1 : Math.floor(micros));
 }

@@ -1,7 +1,7 @@
 import { createServer, type Socket } from "node:net";
 import { createHistogram } from "node:perf_hooks";
 import { expect, onTestFinished, test } from "vitest";
-import { LoadSession, type Tally } from "./load-session.ts";
+import { LoadSession } from "./load-session.ts";
 import { ringOf } from "./requests.ts";
 
 const CONNECT_RESPONSE_BYTES = 37;
@@ -60,7 +60,7 @@ function inPieces(socket: Socket, bytes: Buffer, cut: number): void {
   for (let at = 0; at < bytes.length; at += cut) socket.write(bytes.subarray(at, at + cut));
 }
 
-function newTally(): Tally {
+function newTally() {
   return {
     reads: createHistogram(),
     writes: createHistogram(),

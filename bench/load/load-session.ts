@@ -6,17 +6,17 @@
  * is repeated. Of each reply it reads only the header.
  */
 import { connect, type Socket } from "node:net";
-import type { RecordableHistogram } from "node:perf_hooks";
 import { connect as connectTls } from "node:tls";
 import { connectFrame, request } from "../../harness/wire/raw-client.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { recordLatency } from "./latencies.ts";
+import { type Recorder, recordLatency } from "./latencies.ts";
 import type { RequestRing } from "./requests.ts";
 
 /** Measurements of all sessions of a process since the window began. */
-export interface Tally {
-  readonly reads: RecordableHistogram;
-  readonly writes: RecordableHistogram;
+export interface Tally<R extends Recorder = Recorder> {
+  /** A read that waits behind a write of its own session counts as a read, with that wait. */
+  readonly reads: R;
+  readonly writes: R;
 
   /** Number of replies with an error code. */
   errors: number;

@@ -1,62 +1,87 @@
 /**
- * An open loop: requests are sent on a schedule that does not depend on the answers, and their
- * latency counts from the time at which they were due. A stall of the server thus affects all
- * requests that fall into it (no coordinated omission).
+ * An open loop: requests are sent on a schedule that does not depend on the responses. A stall of
+ * the server thus affects all requests that fall into it (no coordinated omission).
+ *
+ * The arrivals are independent, as those of many applications are: each request has a random time
+ * (arrivals.ts) and a random session. In bursts, requests would mostly wait for the generator.
  */
-import { createHistogram } from "node:perf_hooks";
-import { recordLatency } from "./latencies.ts";
+import { MessageChannel, Worker } from "node:worker_threads";
+import { inCheckout } from "../../harness/checkout.ts";
+import { Random } from "../../src/testing/random.ts";
+import type { Schedule } from "./arrivals.ts";
 import type { LoadSession } from "./load-session.ts";
 
 /**
- * Precision of the platform's timers. A request that is late by less counts from the time when it
- * was sent.
+ * The latency of a request counts from the time when it was sent, because the generator's own
+ * delay is not the server's. If the request is later than this, the servers may have kept the
+ * generator from its core, so the latency counts from the time when it was due.
  */
-const TIMER_MS = 2;
+const OWN_DELAY_MS = 2;
+
+/** What `process.hrtime` reads when `performance.now` reads 0. */
+const ORIGIN_MS = Number(process.hrtime.bigint()) / 1e6 - performance.now();
+
+/** One thread serves all pacers, which run one after the other. */
+let arrivals: Worker | undefined;
+
+type PacedSession = Pick<LoadSession, "offer" | "flush">;
 
 export class Pacer {
-  /** For each request, the µs of its latency that had passed before it was sent. */
-  readonly lateness = createHistogram();
+  /** For each request that was sent late, by how many ms. */
+  readonly lateMs: number[] = [];
 
   /** Number of requests that could not be sent because too many were unanswered. */
   dropped = 0;
 
-  readonly #sessions: readonly LoadSession[];
-  readonly #perMs: number;
-  #next = 0;
-  #sent = 0;
-  #startMs = 0;
-  #timer: NodeJS.Timeout | null = null;
+  readonly #sessions: readonly PacedSession[];
+  readonly #perSecond: number;
+  readonly #seed: number;
+  readonly #random: Random;
+  readonly #channel = new MessageChannel();
+  readonly #stopped = new Int32Array(new SharedArrayBuffer(4));
 
-  constructor(sessions: readonly LoadSession[], perSecond: number) {
+  /** The same `seed` gives the same times and sessions. */
+  constructor(sessions: readonly PacedSession[], perSecond: number, seed: number) {
     this.#sessions = sessions;
-    this.#perMs = perSecond / 1000;
+    this.#perSecond = perSecond;
+    this.#seed = seed;
+    this.#random = Random.of(seed, "sessions");
   }
 
   start(): void {
-    this.#startMs = performance.now();
-    this.#timer = setInterval(() => this.#tick(), 1);
+    arrivals ??= new Worker(inCheckout("build/bench/load/arrivals.js"));
+    arrivals.unref();
+
+    const { port1, port2: port } = this.#channel;
+    port1.on("message", (due: readonly number[]) => this.#send(due));
+
+    const schedule = { perSecond: this.#perSecond, seed: this.#seed, port, stopped: this.#stopped };
+    arrivals.postMessage(schedule satisfies Schedule, [port]);
   }
 
   stop(): void {
-    if (this.#timer !== null) clearInterval(this.#timer);
-    this.#timer = null;
+    Atomics.store(this.#stopped, 0, 1);
+    Atomics.notify(this.#stopped, 0);
+    this.#channel.port1.removeAllListeners("message").close();
   }
 
-  /** Sends all requests that have become due, to one session after the other. */
-  #tick(): void {
-    const nowMs = performance.now();
-    const due = Math.floor((nowMs - this.#startMs) * this.#perMs);
-    for (; this.#sent < due; this.#sent++) {
-      const plannedMs = this.#startMs + (this.#sent + 1) / this.#perMs;
-      const session = this.#sessions[this.#next] as LoadSession;
-      this.#next = (this.#next + 1) % this.#sessions.length;
+  #send(due: readonly number[]): void {
+    const unflushed = new Set<PacedSession>();
 
-      const dueMs = nowMs - plannedMs > TIMER_MS ? plannedMs : nowMs;
-      recordLatency(this.lateness, (nowMs - dueMs) * 1000);
-      if (!session.offer(dueMs)) this.dropped++;
+    for (const arrivalMs of due) {
+      const session = this.#random.pick(this.#sessions);
+      const dueMs = arrivalMs - ORIGIN_MS;
+      const nowMs = performance.now();
+      const isLate = nowMs - dueMs > OWN_DELAY_MS;
+
+      if (isLate) this.lateMs.push(nowMs - dueMs);
+      if (!session.offer(isLate ? dueMs : nowMs)) this.dropped++;
+
+      // With a system call for each request, a generator that is late would fall further behind.
+      if (isLate) unflushed.add(session);
+      else session.flush();
     }
 
-    // With a system call for each request, a generator that is late would fall further behind.
-    for (const session of this.#sessions) session.flush();
+    for (const session of unflushed) session.flush();
   }
 }

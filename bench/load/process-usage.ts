@@ -1,5 +1,5 @@
 /** Reads the CPU time and memory of the measured processes from Linux's /proc. */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, readSync } from "node:fs";
 
 /** Without /proc, all functions here return 0, and their figures must not be shown. */
 export const HAS_USAGE = existsSync("/proc/self/stat");
@@ -75,7 +75,22 @@ export function jvmCompilerSeconds(pid: number): number {
 
 /** The first field of schedstat is the time that the thread has spent on a CPU. */
 function threadNanoseconds(pid: number, thread: number | string): number {
-  return Number(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "latin1").split(" ")[0]);
+  return Number(readLine(`/proc/${pid}/task/${thread}/schedstat`).split(" ")[0]);
+}
+
+const lineBuffer = Buffer.alloc(4096);
+
+/**
+ * Reads a file of one line. `readFileSync` allocates a large buffer for each file of /proc. The
+ * load generator would then pause to collect them, which looks like latency of the servers.
+ */
+function readLine(file: string): string {
+  const descriptor = openSync(file, "r");
+  try {
+    return lineBuffer.toString("latin1", 0, readSync(descriptor, lineBuffer));
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /** Like `cpuSeconds`, but in steps of 10 ms. It is cheap even if there are many threads. */
@@ -83,7 +98,7 @@ export function cpuSecondsInTicks(pid: number): number {
   if (!HAS_USAGE) return 0;
 
   // The name in brackets can contain any character, including spaces.
-  const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
+  const stat = readLine(`/proc/${pid}/stat`);
   const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[USER_TICKS_FIELD]) + Number(fields[SYSTEM_TICKS_FIELD])) / TICKS_PER_SECOND;
 }

@@ -1,10 +1,10 @@
 /** Runs one job of the bench in the load generator, which is a process of its own. */
 
-import { fileURLToPath } from "node:url";
 import { execaNode } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
 import type { FromGenerator, GoOn, Job, Moment, OutcomeOf } from "./jobs/job.ts";
 
-const GENERATOR = fileURLToPath(new URL("./generator.js", import.meta.url));
+const GENERATOR = inCheckout("build/bench/load/generator.js");
 
 /** Time limit in ms for everything of unknown duration: creating znodes, opening sessions. */
 const BASE_TIMEOUT_MS = 120_000;

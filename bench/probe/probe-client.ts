@@ -1,13 +1,13 @@
 /**
  * The bench's side of the probe, a module that it loads into Zoetrope's servers (server-probe.ts).
- * Over an IPC channel, the probe reports stalls of the event loop and the size of live memory.
- * Other systems have no probe.
+ * Over an IPC channel, the probe reports what it has measured inside the server. Other
+ * systems have no probe.
  */
 import { once } from "node:events";
 import type { Ensemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import type { Stalls } from "../results.ts";
-import type { ProbeAnswer, ProbeRequest } from "./server-probe.ts";
+import type { ProbeAnswers } from "./server-probe.ts";
 
 const TIMEOUT_MS = 20_000;
 
@@ -17,17 +17,15 @@ export function isProbed({ running }: Ensemble): boolean {
 }
 
 /** Makes every probe begin a new measurement of stalls. */
-export function watchStalls(ensemble: Ensemble): void {
-  if (isProbed(ensemble)) {
-    for (const { child } of ensemble.running) child.send("watch" satisfies ProbeRequest);
-  }
+export async function watchStalls(ensemble: Ensemble): Promise<void> {
+  if (isProbed(ensemble)) await askProbes(ensemble, "watch-stalls");
 }
 
 /** The worst stalls of any server since `watchStalls`; null without a probe. */
 export async function stallsOf(ensemble: Ensemble): Promise<Stalls | null> {
   if (!isProbed(ensemble)) return null;
 
-  const all = await Promise.all(ensemble.servers.map((server) => ask<Stalls>(server, "stalls")));
+  const all = await askProbes(ensemble, "stalls");
   return {
     p999Ms: Math.max(...all.map(({ p999Ms }) => p999Ms)),
     longestMs: Math.max(...all.map(({ longestMs }) => longestMs)),
@@ -35,8 +33,8 @@ export async function stallsOf(ensemble: Ensemble): Promise<Stalls | null> {
 }
 
 /** The bytes of heap and buffers that are in use after a full garbage collection. */
-export async function liveMemory(server: ServerProcess): Promise<number> {
-  return (await ask<{ liveBytes: number }>(server, "live-memory")).liveBytes;
+export function liveMemory(server: ServerProcess): Promise<number> {
+  return ask(server, "live-memory");
 }
 
 /** The steps that the statecharts of all servers have taken; null if they are not counted. */
@@ -53,12 +51,20 @@ export async function chartStepsOf(ensemble: Ensemble): Promise<number | null> {
   return Number.isNaN(steps) ? null : steps;
 }
 
-async function ask<T extends ProbeAnswer>(
+/** Asks the probes of all running servers. */
+export function askProbes<Request extends keyof ProbeAnswers>(
+  { running }: Ensemble,
+  request: Request,
+): Promise<ProbeAnswers[Request][]> {
+  return Promise.all(running.map((server) => ask(server, request)));
+}
+
+async function ask<Request extends keyof ProbeAnswers>(
   { child }: ServerProcess,
-  request: ProbeRequest,
-): Promise<T> {
+  request: Request,
+): Promise<ProbeAnswers[Request]> {
   child.send(request);
-  const [answer] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
+  const [message] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
     (cause: unknown) => {
       throw new Error(
         "A server process did not answer the bench's request for its measurements " +
@@ -67,5 +73,5 @@ async function ask<T extends ProbeAnswer>(
       );
     },
   );
-  return answer as T;
+  return message.answer;
 }

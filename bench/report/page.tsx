@@ -4,6 +4,7 @@
  */
 import type { ComponentChildren } from "preact";
 import {
+  type DocumentParts,
   htmlDocument,
   REPORT_STYLE,
   Section,
@@ -53,11 +54,14 @@ interface Head {
 
   /** One line about each system. */
   readonly about: readonly string[];
+
+  /** The page's script, if it has one. */
+  readonly code?: Pick<DocumentParts, "script" | "notices"> | null;
 }
 
 /** The frame of the bench's pages, with a header that says when and where the run was made. */
 export function benchDocument(
-  { heading, date, machine, about }: Head,
+  { heading, date, machine, about, code }: Head,
   body: ComponentChildren,
 ): string {
   const where =
@@ -65,7 +69,7 @@ export function benchDocument(
     `Linux ${machine.kernel}`;
 
   return htmlDocument(
-    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: BENCH_STYLE },
+    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: BENCH_STYLE, ...code },
     <main>
       <header>
         {heading}

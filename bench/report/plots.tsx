@@ -96,7 +96,14 @@ export function ThroughputByReads({ scenarios, systems, measurements }: Run) {
 /** A system that answers less than this share of the offered load is overloaded. */
 const KEEPS_UP = 0.95;
 
-/** The median and the 99th percentile of the latency, over the scenarios with a fixed rate. */
+const LATENCIES = [
+  { caption: "Reads, p50", kind: "readLatency", rank: "p50" },
+  { caption: "Reads, p99", kind: "readLatency", rank: "p99" },
+  { caption: "Writes, p50", kind: "writeLatency", rank: "p50" },
+  { caption: "Writes, p99", kind: "writeLatency", rank: "p99" },
+] as const;
+
+/** The latencies of reads and of writes, over the scenarios with a fixed rate. */
 export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
   const points = scenarios.flatMap((scenario) => {
     if (scenario.kind !== "load" || scenario.ratePerSecond === null) {
@@ -106,58 +113,69 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
     const rate = scenario.ratePerSecond;
     return systems.flatMap((system) => {
       const runs = loadsOf(measurements, scenario.name, system);
-      const ms = (rank: "p50" | "p99") => median(runs.map(({ latency }) => latency[rank])) / 1000;
+      const ms = LATENCIES.map(
+        ({ kind, rank }) => median(runs.map((run) => run[kind]?.[rank] ?? Number.NaN)) / 1000,
+      );
       const keepsUp = median(runs.map((run) => run.operationsPerSecond)) >= KEEPS_UP * rate;
-      return runs.length === 0 ? [] : { system, rate, keepsUp, p50: ms("p50"), p99: ms("p99") };
+      return runs.length === 0 ? [] : { system, rate, keepsUp, ms };
     });
   });
 
   const rates = [...new Set(points.map(({ rate }) => rate))];
   if (rates.length < 2) return null;
 
-  const figures = (["p50", "p99"] as const).map((y) => (
-    <Figure caption={y === "p50" ? "Median" : "99th percentile"}>
-      <Plot
-        {...WIDE}
-        width={590}
-        height={320}
-        x={{
-          type: "log",
-          label: "offered requests per second",
-          ticks: rates,
-          tickFormat: thousands,
-          inset: 12,
-        }}
-        y={{
-          type: "log",
-          label: "latency (ms)",
-          ticks: 8,
-          tickFormat: ",~f",
-          grid: true,
-          inset: 8,
-        }}
-        color={{ domain: systems, range: COLOURS }}
-        marks={[
-          line(points, { x: "rate", y, z: "system", stroke: "system", strokeWidth: 2 }),
-          dot(points, {
-            x: "rate",
-            y,
-            fill: "system",
-            title: (point) => `${point.system}: ${duration(point[y] * 1000)}`,
-          }),
-          dot(points, { x: "rate", y, stroke: "system", r: 7, filter: ({ keepsUp }) => !keepsUp }),
-        ]}
-      />
-    </Figure>
-  ));
+  const figures = LATENCIES.map(({ caption }, at) => {
+    const y = ({ ms }: (typeof points)[number]) => ms[at]!;
+    return (
+      <Figure caption={caption}>
+        <Plot
+          {...WIDE}
+          width={590}
+          height={320}
+          x={{
+            type: "log",
+            label: "offered requests per second",
+            ticks: rates,
+            tickFormat: thousands,
+            inset: 12,
+          }}
+          y={{
+            type: "log",
+            label: "latency (ms)",
+            ticks: 8,
+            tickFormat: ",~f",
+            grid: true,
+            inset: 8,
+          }}
+          color={{ domain: systems, range: COLOURS }}
+          marks={[
+            line(points, { x: "rate", y, z: "system", stroke: "system", strokeWidth: 2 }),
+            dot(points, {
+              x: "rate",
+              y,
+              fill: "system",
+              title: (point) => `${point.system}: ${duration(y(point) * 1000)}`,
+            }),
+            dot(points, {
+              x: "rate",
+              y,
+              stroke: "system",
+              r: 7,
+              filter: ({ keepsUp }) => !keepsUp,
+            }),
+          ]}
+        />
+      </Figure>
+    );
+  });
   return (
     <Compared
       systems={systems}
       title="Latency by offered load"
       note={
-        "Requests are sent at a fixed rate (open loop), with 90 % reads of 1 KB. Latency is " +
-        "measured from the time at which a request was scheduled. A ring marks overload, where " +
-        "latency grows for as long as the load lasts."
+        "Requests arrive independently at a fixed mean rate (open loop), with 90 % reads of 1 KB. " +
+        "A read that waits behind a write of its own session counts as a read. A ring marks " +
+        "overload, where latency grows for as long as the load lasts."
       }
     >
       <div class="columns">{figures}</div>
@@ -223,8 +241,7 @@ export function Latencies({ scenarios, systems, measurements }: Run) {
       title="Latency percentiles"
       note={
         "On the percentile axis, p90, p99 and p99.9 are equally far apart. A fixed load is " +
-        "sent on schedule whatever the server does, and latency is measured from the time at " +
-        "which a request was scheduled."
+        "sent on schedule whatever the server does. These curves mix reads and writes."
       }
     >
       <div class="columns">{figures.slice(0, 4)}</div>

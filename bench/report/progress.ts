@@ -2,7 +2,7 @@
  * Shows what the bench is doing and the remaining time, as a line that is overwritten on a
  * terminal, or as plain lines elsewhere.
  */
-import type { EventMeasurement, LoadMeasurement, WarmUp } from "../results.ts";
+import type { EventMeasurement, LoadMeasurement, Percentiles, WarmUp } from "../results.ts";
 import { meansOfThirds } from "../warm-up.ts";
 import { duration, inUnit, thousands } from "./table.ts";
 
@@ -41,11 +41,16 @@ export class Progress {
 
   /** Prints the result of one run of a steady load. */
   printLoad(what: string, measurement: LoadMeasurement): void {
-    const { operationsPerSecond, latency, cpuMicrosPerOperation, generatorCpuShare } = measurement;
+    const { operationsPerSecond, cpuMicrosPerOperation, generatorCpuShare } = measurement;
+    const latencyOf = (kind: string, latency: Percentiles | null) =>
+      latency === null
+        ? []
+        : [`${kind} p50 ${duration(latency.p50)}, p99 ${duration(latency.p99)}`];
+
     const figures = [
       `${thousands(operationsPerSecond)}/s`,
-      `p50 ${duration(latency.p50)}`,
-      `p99 ${duration(latency.p99)}`,
+      ...latencyOf("read", measurement.readLatency),
+      ...latencyOf("write", measurement.writeLatency),
       ...(Number.isNaN(cpuMicrosPerOperation) ? [] : [`${cpuMicrosPerOperation.toFixed(1)} µs/op`]),
       `load ${(generatorCpuShare * 100).toFixed(0)} %`,
     ];

@@ -68,9 +68,12 @@ test("no lead is claimed if Apache has won a round", () => {
   expect(rowOfReadme(result, "reads, pipelined")).toContain("about equal");
 });
 
-test.for(["p50", "p99"])("the README has the %s of the latency", (percentile) => {
-  expect(rowOfReadme(published, `${percentile} latency`)).toContain("about equal");
-});
+test.for(["read latency, p50", "read latency, p99", "write latency, p50", "write latency, p99"])(
+  "the README has the %s",
+  (row) => {
+    expect(rowOfReadme(published, row)).toContain("about equal");
+  },
+);
 
 test("the README gets the worst row, even if that is no headline", () => {
   const result = withCosts("3-at1000-r90", [40, 1, 2]);

@@ -41,6 +41,22 @@ function underLoad(
   return { what, unit, read: (all, system) => loadsOf(all, scenario, system).map(value) };
 }
 
+/** The p50 and p99 of reads and of writes, at a fixed rate with 90 % reads. */
+function latencies(rate: number): Row[] {
+  const kinds = { read: "readLatency", write: "writeLatency" } as const;
+
+  return Object.entries(kinds).flatMap(([name, kind]) =>
+    (["p50", "p99"] as const).map((rank) =>
+      underLoad(
+        `${name} latency, ${rank}, at ${inUnit(rate, "/s")}`,
+        `3-at${rate}-r90`,
+        "µs",
+        (run) => run[kind]?.[rank] ?? Number.NaN,
+      ),
+    ),
+  );
+}
+
 function ofEvent(what: string, scenario: string, unit: Unit, name: string): Row {
   const read: Row["read"] = (all, system) =>
     eventsOf(all, scenario)
@@ -57,13 +73,13 @@ const HEADLINES: readonly Row[] = [
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
   underLoad("writes of a single session, one at a time", "3-1x1-r0"),
   underLoad("60 clients: connect, create 100 B, close", "3-churn"),
-  underLoad("p50 latency, 90 % reads at 5,000/s", "3-at5000-r90", "µs", (run) => run.latency.p50),
-  underLoad("p99 latency, 90 % reads at 5,000/s", "3-at5000-r90", "µs", (run) => run.latency.p99),
+  ...latencies(5000),
   ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
   ofEvent("memory, 1,000 znodes of 100 B", "memory", "bytes", "1,000 znodes, in use"),
 ];
 
 const OTHERS: readonly Row[] = [
+  ...latencies(1000),
   ofEvent("memory, 1,000 znodes, just started", "memory", "bytes", "1,000 znodes, just started"),
   underLoad("50 % reads, pipelined", "3-60x50-r50"),
   underLoad(
@@ -81,9 +97,9 @@ const NOISE = 1.15;
 /** What a reader must know of the rows. The home page of the site shows it with the table. */
 const CAPTION = `\
 The loads have 60 sessions and values of 1 KB, unless the row says otherwise. "Pipelined" means 50
-requests in progress in each session; most applications send one at a time. All servers were warmed
-up for each rate. Memory is that of a standalone server, for which the tuned Apache has a small heap
-instead of its fast one.
+requests in progress in each session; most applications send one at a time. Latency is measured with
+90 % reads and independent arrivals. All servers were warmed up for each rate. Memory is that of a
+standalone server, for which the tuned Apache has a small heap instead of its fast one.
 `;
 
 const HEAD = ["what", "Zoetrope", "Apache", "Apache, tuned", "compared with the better Apache"];

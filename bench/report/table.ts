@@ -23,10 +23,10 @@ const MIB = 2 ** 20;
 
 export const COLUMNS: readonly Column[] = [
   { head: "ops/s", value: (run) => run.operationsPerSecond, show: thousands },
-  { head: "p50", value: (run) => run.latency.p50, show: duration },
-  { head: "p95", value: (run) => run.latency.p95, show: duration },
-  { head: "p99", value: (run) => run.latency.p99, show: duration },
-  { head: "p99.9", value: (run) => run.latency.p999, show: duration },
+  { head: "read p50", value: (run) => run.readLatency?.p50 ?? null, show: duration },
+  { head: "read p99", value: (run) => run.readLatency?.p99 ?? null, show: duration },
+  { head: "write p50", value: (run) => run.writeLatency?.p50 ?? null, show: duration },
+  { head: "write p99", value: (run) => run.writeLatency?.p99 ?? null, show: duration },
   {
     head: "CPU/op",
     value: (run) => run.cpuMicrosPerOperation || null,

@@ -1,7 +1,7 @@
 /**
  * `npm run check -- slowdowns` tests the bench. It compares this checkout with itself, once for
- * each slowdown of the catalogue, which is planted in one side and must be found. Comparisons
- * without a slowdown must find nothing.
+ * each slowdown of the catalogue, which is planted in one side and must be found, some of them with
+ * their cause. Comparisons without a slowdown must find nothing.
  */
 import { join } from "node:path";
 import { Argument, Option } from "@commander-js/extra-typings";
@@ -76,17 +76,24 @@ await runTool(command, async (names, { unchanged, mayBeBusy, loads = HEADLINE_LO
 });
 
 async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Promise<Trial> {
-  const { what, headline } = SLOWDOWNS[name];
+  const { what, headline, cause: expected } = SLOWDOWNS[name];
   const ofHeadline = (changes: readonly Change[]) => changes.filter((it) => it.group === headline);
   const isFound = (changes: readonly Change[]) => exitCodeOf(ofHeadline(changes)) === 1;
 
-  const { changes, freeShare } = await compareWithItself(name, loads, isFound);
+  const { changes, freeShare, cause } = await compareWithItself(name, loads, isFound);
   const measured = ofHeadline(changes).map(
     (figure) => `${figure.name}: ${percent(figure.change)} (${intervalText(figure)})`,
   );
 
   const cells = [`\`${name}\`: ${what}`, measured.join("; ")];
-  if (isFound(changes)) return { bench: "right", cells: [...cells, "found"] };
+  if (isFound(changes)) {
+    if (expected === undefined) return { bench: "right", cells: [...cells, "found"] };
+
+    const functions = cause?.functions.slice(0, 3).map(({ label }) => label) ?? [];
+    return expected.test([...(cause?.findings ?? []), ...functions].join("\n"))
+      ? { bench: "right", cells: [...cells, "found, with its cause"] }
+      : { bench: "wrong", cells: [...cells, "**found, but not its cause**"] };
+  }
 
   // On a busy machine, "undecided" is an honest answer. "Not slower" never is.
   const isUndecided = ofHeadline(changes).every(({ verdict }) => verdict === "undecided");
@@ -110,12 +117,12 @@ async function compareWithItself(
   loads: readonly LoadName[],
   isEnough?: (changes: readonly Change[]) => boolean,
 ): Promise<Compared> {
-  const options = { probe: false, build: join(CHECKOUT, "build") };
+  const options = { build: join(CHECKOUT, "build") };
   const now = zoetrope(CHECKOUT, { ...options, slowdown });
   const before = zoetrope(CHECKOUT, options);
 
   const limits = { loads, minutes: MINUTES, dataDir: null, ...(isEnough && { isEnough }) };
   const compared = await compare({ now, before }, limits);
-  console.log(resultText(compared.changes));
+  console.log(resultText(compared.changes, compared.cause));
   return compared;
 }

@@ -110,6 +110,37 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
     }),
 
   stall: () => void setInterval(block, 500, 15).unref(),
+
+  "late-turns": () => {
+    let inputs = 0;
+    let wasBusy = false;
+    after(Server.prototype, "step", (_server, [input]) => {
+      inputs++;
+      if (input.type !== "TURN_ENDED") return;
+
+      wasBusy = inputs > 3;
+      inputs = 0;
+    });
+
+    // The host ends a turn in an immediate. It keeps no handle of that one, unlike of its timers.
+    const onTime = globalThis.setImmediate;
+    const isLate = oneIn(100);
+    globalThis.setImmediate = ((callback: () => void) =>
+      callback.name.includes("endTurn") && !wasBusy && isLate()
+        ? setTimeout(callback, 1)
+        : onTime(callback)) as typeof setImmediate;
+  },
+
+  "write-cpu": () => {
+    let isFirst = true;
+    after(Server.prototype, "step", (_server, [input]) => {
+      isFirst ||= input.type === "TURN_ENDED";
+    });
+    after(Database.prototype, "apply", () => {
+      if (isFirst) work(80_000);
+      isFirst = false;
+    });
+  },
 };
 
 type Method = (...args: never[]) => unknown;

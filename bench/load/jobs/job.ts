@@ -5,7 +5,14 @@
 import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
-export type Job = PrepareJob | LoadJob | TurnsJob | HeldWatchesJob | SessionsJob | FailoverJob;
+export type Job =
+  | PrepareJob
+  | LoadJob
+  | TurnsJob
+  | ShareJob
+  | HeldWatchesJob
+  | SessionsJob
+  | FailoverJob;
 
 interface OnPorts {
   /** Client ports, over which the sessions are distributed. */
@@ -77,6 +84,37 @@ export interface TurnsLoad
   readonly sparesLeader?: true;
 }
 
+/** A share of the sessions of a `TurnsJob`, in a process of its own. Each run is one turn. */
+export interface ShareJob {
+  readonly kind: "share";
+  readonly groups: readonly SessionGroup[];
+}
+
+/** Some sessions of one load on one ensemble. */
+export interface SessionGroup extends OnPorts {
+  readonly load: TurnsLoad;
+
+  /** Which of the load's sessions these are, counted from 0. */
+  readonly numbers: readonly number[];
+}
+
+/** One turn of the sessions `groups[group]`. The `seed` decides the arrivals of a fixed rate. */
+export interface TurnOrder {
+  readonly group: number;
+  readonly turnMs: number;
+  readonly seed: number;
+}
+
+/** What one process has measured in a turn. */
+export interface ShareOfTurn extends Pick<Turn, "requests" | "reads" | "writes" | "lateMs"> {
+  /** The times of its first request and of its last response, in ms of `process.hrtime`. */
+  readonly fromMs: number;
+  readonly toMs: number;
+
+  /** The CPU time of the process, in seconds. */
+  readonly cpu: number;
+}
+
 /** What one turn has measured, from its first request to its last answer. */
 export interface Turn {
   readonly seconds: number;
@@ -85,15 +123,15 @@ export interface Turn {
   /** The CPU time of all servers together, in seconds. */
   readonly serverCpu: number;
 
-  /** The CPU time of the load generator, in seconds. */
-  readonly generatorCpu: number;
+  /** The CPU time of each process of the load generator, in seconds. */
+  readonly generatorCpu: readonly number[];
 
-  /** The latency of the requests, in µs. */
-  readonly p50: number;
-  readonly p99: number;
+  /** The latency of each read and each write, in µs; empty in a closed loop. */
+  readonly reads: readonly number[];
+  readonly writes: readonly number[];
 
-  /** The p99 of the µs by which the generator has sent requests too late; 0 in a closed loop. */
-  readonly lateP99: number;
+  /** The longest delay of the generator itself in sending a request, in ms; 0 in a closed loop. */
+  readonly lateMs: number;
 }
 
 /** The turns by load, then by target, in the order of the rounds. */
@@ -177,6 +215,7 @@ export interface OutcomeOf {
   readonly prepare: { readonly requests: number };
   readonly load: LoadOutcome;
   readonly turns: TurnsOutcome;
+  readonly share: ShareOfTurn;
   readonly "held-watches": null;
   readonly sessions: null;
   readonly failover: FailoverOutcome;
@@ -186,6 +225,12 @@ export interface OutcomeOf {
 export interface GoOn {
   /** For the next run of a `TurnsJob`: the indexes of the loads that are not measured. */
   readonly skipped?: readonly number[];
+
+  /** For the next run of a `TurnsJob`: the index of the only load that runs at all. */
+  readonly only?: number;
+
+  /** The next run of a `ShareJob`. */
+  readonly turn?: TurnOrder;
 }
 
 /** A message of the generator to its parent. An outcome or a failure ends a run. */

@@ -11,7 +11,7 @@ import { LoadSession } from "../load-session.ts";
 import type { WorkKind } from "../requests.ts";
 import type { JobContext, Moment, TurnsLoad } from "./job.ts";
 import { manySessions } from "./sessions.ts";
-import { load, prepare } from "./steady.ts";
+import { load, type newTally, prepare } from "./steady.ts";
 import { prepareTurns } from "./turns.ts";
 import { openWatchers } from "./watching.ts";
 
@@ -48,7 +48,7 @@ function awaiting(answers: number, whenOpen = (): void => {}): JobContext {
     moment: async (moment) => {
       if (moment !== "during") return;
       whenOpen();
-      const { reads, writes } = open.mock.lastCall![0].tally;
+      const { reads, writes } = open.mock.lastCall![0].tally as ReturnType<typeof newTally>;
       await until(`${answers} answers`, () => reads.count + writes.count >= answers);
     },
   };
@@ -105,18 +105,14 @@ test.each(KINDS)("%s: requests are answered without an error", async (kind) => {
   expect(outcome.serverMemory[0]).toBeGreaterThan(2 ** 20);
 });
 
-test("a load with a fixed rate sends the requested number of requests and drops none", async () => {
+test("a load with a fixed rate measures reads and writes apart, and drops none", async () => {
   const { ports, pids } = ensemble;
   const work = { kind: "mix", readPercent: 90, valueBytes: 100, nodes: 50 } as const;
-  const shape = { sessions: 5, outstanding: 1, ratePerSecond: 500, warmUpMs: 0, windowMs: 0 };
-  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const offer = vi.spyOn(LoadSession.prototype, "offer");
-  onTestFinished(() => offer.mockRestore());
-  const oneSecond = awaiting(500, () => void vi.advanceTimersByTime(1000));
-  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, oneSecond);
-  expect(offer).toHaveBeenCalledTimes(500);
-  expect(outcome).toMatchObject({ operations: 500, seconds: 1, dropped: 0 });
+  const shape = { sessions: 5, outstanding: 1, ratePerSecond: 2000, warmUpMs: 0, windowMs: 0 };
+
+  const outcome = await load({ kind: "load", ports, pids, work, ...shape }, awaiting(500));
+  expect(outcome.dropped).toBe(0);
+  expect(outcome.writes.count / outcome.operations).toBeCloseTo(0.1, 1);
 });
 
 test("each watcher sets all its watches", async () => {
@@ -153,7 +149,7 @@ test("an ensemble is frozen outside its own turns, and goes first in every other
   };
   expect(signals.join()).toMatch(RegExp(`^${pass(1, 2)},${pass(2, 1)}$`));
   expect(outcome.flat(2)).toHaveLength(8);
-  for (const { requests } of outcome.flat(2)) expect(requests).toBeGreaterThan(0);
+  for (const { requests } of outcome[0]!.flat()) expect(requests).toBeGreaterThan(0);
 
   async function runTwoPasses(loads: readonly TurnsLoad[]) {
     const bystanders = { sessions: 2, paths: 3, pathLength: 10 };

@@ -4,7 +4,8 @@
  *
  * Sessions send their requests from a ring: a list of encoded requests that is repeated.
  */
-import { createHistogram } from "node:perf_hooks";
+import { createHistogram, type RecordableHistogram } from "node:perf_hooks";
+import { max, range } from "d3-array";
 import { sleep } from "../../../harness/processes/until.ts";
 import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
@@ -24,8 +25,11 @@ const NODEEXISTS = -110;
  */
 const MAX_UNANSWERED = 100_000;
 
+/** Each run has other arrivals, but the nth runs of all systems have the same. */
+let runs = 0;
+
 /** Returns empty counters, which ignore latencies until the window is opened. */
-export function newTally(): Tally {
+export function newTally(): Tally<RecordableHistogram> {
   return {
     reads: createHistogram(),
     writes: createHistogram(),
@@ -78,7 +82,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   const clients = job.work.kind === "churn" ? shortSessions(job, tally) : sessions;
   for (const client of clients) client.onFailure(context.fail);
 
-  const pacer = ratePerSecond === null ? null : new Pacer(sessions, ratePerSecond);
+  const pacer = ratePerSecond === null ? null : new Pacer(sessions, ratePerSecond, ++runs);
   if (pacer === null) {
     for (const client of clients) client.start();
   } else {
@@ -89,7 +93,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   await context.moment("opens");
   const cpuBefore = pids.map(cpuSeconds);
   const generatorCpuBefore = process.cpuUsage();
-  pacer?.lateness.reset();
+  pacer?.lateMs.splice(0);
   const startedMs = performance.now();
   tally.open = true;
   await Promise.all([sleep(windowMs), context.moment("during")]);
@@ -117,7 +121,7 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
     serverCpu,
     serverMemory,
     generatorCpu: (generatorCpu.user + generatorCpu.system) / 1e6,
-    lateMs: (pacer?.lateness.max ?? 0) / 1000,
+    lateMs: max(pacer?.lateMs ?? []) ?? 0,
     dropped: pacer?.dropped ?? 0,
   };
 }
@@ -129,16 +133,20 @@ function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortS
   );
 }
 
-/** Opens the sessions. If they share a ring, each begins at a different place in it. */
+/**
+ * Opens the sessions. If they share a ring, each begins at a different place in it.
+ * @param numbers which of the job's sessions this process opens; default: all
+ */
 export function openAll(
   job: Omit<LoadJob, "kind" | "pids" | "warmUpMs" | "windowMs">,
   tally: Tally,
+  numbers: readonly number[] = range(job.sessions),
 ): Promise<LoadSession[]> {
   const { hosts, ports, tls = false, work, sessions, outstanding, ratePerSecond } = job;
   const shared: RequestRing | null = hasRingPerSession(work.kind) ? null : ringOf(work, 0);
 
   return Promise.all(
-    Array.from({ length: sessions }, (_, i) => {
+    numbers.map((i) => {
       const port = ports[i % ports.length] as number;
       const ring = shared ?? ringOf(work, i);
       const first = shared === null ? 0 : Math.floor((i * ring.length) / sessions);

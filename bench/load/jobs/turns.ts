@@ -6,16 +6,28 @@
  * An ensemble's processes run only during its turns, and are frozen in between (SIGSTOP). What a
  * server does in the background, such as collecting garbage, thus counts against its own revision.
  * For the same reason a turn has no warm-up: it is measured from the thaw to the last answer.
+ *
+ * A server can use a whole core, so one process cannot keep several servers busy on a large
+ * machine. Saturating loads therefore come from as many helper processes as there are servers. A
+ * helper does less for a request than a server does, so the servers are the limit.
  */
 
-import { shuffle } from "d3-array";
-import { sleep } from "../../../harness/processes/until.ts";
-import { latenciesOf } from "../latencies.ts";
-import type { LoadSession, Tally } from "../load-session.ts";
-import { Pacer } from "../pacer.ts";
+import { max, min, range, shuffle, sum } from "d3-array";
 import { totalCpuSeconds } from "../process-usage.ts";
-import type { GoOn, JobContext, Target, Turn, TurnsJob, TurnsLoad, TurnsOutcome } from "./job.ts";
-import { newTally, openAll } from "./steady.ts";
+import { LoadGenerator } from "../run-load.ts";
+import type {
+  GoOn,
+  JobContext,
+  SessionGroup,
+  ShareOfTurn,
+  Target,
+  Turn,
+  TurnOrder,
+  TurnsJob,
+  TurnsLoad,
+  TurnsOutcome,
+} from "./job.ts";
+import { openShare } from "./share.ts";
 import { openWatchers } from "./watching.ts";
 
 /** Rounds before each load is measured, in which the servers finish the work of the last one. */
@@ -25,9 +37,10 @@ const SETTLING = { rounds: 2, turnMs: 50 };
 interface Side {
   readonly load: TurnsLoad;
   readonly target: Target;
-  readonly sessions: readonly LoadSession[];
-  readonly tally: Tally;
 }
+
+/** Runs one turn of a side, in all processes that have its sessions. */
+type Send = (side: Side, order: Omit<TurnOrder, "group">) => Promise<ShareOfTurn[]>;
 
 /**
  * Opens all sessions, which stay open until this process ends.
@@ -40,102 +53,117 @@ export async function prepareTurns(
   const { targets, loads, bystanders } = job;
 
   await Promise.all(targets.map(({ ports }) => openWatchers({ ports, ...bystanders }, fail)));
-  const sidesByLoad = await Promise.all(
-    loads.map((load) => Promise.all(targets.map((target) => open(load, target, fail)))),
-  );
+  const sidesByLoad = loads.map((load) => targets.map((target) => ({ load, target })));
+  const send = await openSessions(sidesByLoad.flat(), targets[0]!.ports.length, fail);
 
   // The first turn of a load finds the machine as the load before has left it. So the ensembles
   // swap places after each pass.
   let passes = 0;
-  return ({ skipped = [] }) => {
+  return (goOn) => {
     const order = passes++ % 2 === 0 ? targets : targets.toReversed();
-    return runPass(order, sidesByLoad, skipped);
+    return runPass(order, sidesByLoad, goOn, send);
   };
+}
+
+/** Light loads stay in this process, where they wake fewer threads beside those of the servers. */
+async function openSessions(
+  sides: readonly Side[],
+  helperCount: number,
+  fail: JobContext["fail"],
+): Promise<Send> {
+  const isLight = ({ load }: Side) => load.ratePerSecond !== null || load.outstanding === 1;
+  const light = sides.filter(isLight);
+  const saturating = sides.filter((side) => !isLight(side));
+
+  const runHere = await openShare(
+    light.map((side) => groupOf(side, 0, 1)),
+    fail,
+  );
+
+  // A helper ends when this process does.
+  const helpers = range(saturating.length > 0 ? helperCount : 0).map((share) => {
+    const groups = saturating.map((side) => groupOf(side, share, helperCount));
+    return new LoadGenerator({ kind: "share", groups });
+  });
+
+  // The helpers must have their sessions before the first ensemble is frozen.
+  const runThere = (turn: TurnOrder) => Promise.all(helpers.map((it) => it.run({}, { turn })));
+  await runThere({ group: 0, turnMs: 0, seed: 0 });
+
+  return async (side, order) =>
+    isLight(side)
+      ? [await runHere({ ...order, group: light.indexOf(side) })]
+      : runThere({ ...order, group: saturating.indexOf(side) });
+}
+
+/** One of several equal shares of a side's sessions. Each share has sessions on all servers. */
+function groupOf({ load, target }: Side, share: number, shares: number): SessionGroup {
+  const startOf = (at: number) => Math.floor((at * load.sessions) / shares);
+  const ports = load.sparesLeader ? target.followerPorts : target.ports;
+  return { load, ports, numbers: range(startOf(share), startOf(share + 1)) };
 }
 
 async function runPass(
   order: readonly Target[],
   sidesByLoad: readonly Side[][],
-  skipped: readonly number[],
+  { skipped = [], only }: GoOn,
+  send: Send,
 ): Promise<TurnsOutcome> {
   using _frozen = freeze(order);
 
   // In a fixed order, a periodic stall of the servers could always fall into the same load.
   const measured = new Map<readonly Side[], Turn[][]>();
   for (const [at, sides] of shuffle([...sidesByLoad.entries()])) {
-    // A skipped load has these rounds too, or its sessions would expire in a long comparison.
-    await takeTurns(sides, order, SETTLING);
-    if (skipped.includes(at)) continue;
+    if (only !== undefined && only !== at) continue;
 
-    measured.set(sides, await takeTurns(sides, order, sides[0]!.load));
+    // Without a few requests, the sessions of a skipped load would expire in a long comparison.
+    if (skipped.includes(at)) {
+      await takeTurns(sides, order, { rounds: 1, turnMs: 0 }, send);
+      continue;
+    }
+
+    if (only === undefined) await takeTurns(sides, order, SETTLING, send);
+    measured.set(sides, await takeTurns(sides, order, sides[0]!.load, send));
   }
   return sidesByLoad.map((sides) => measured.get(sides) ?? []);
 }
+
+/** Each round has its own arrivals, which are the same for all ensembles. */
+let roundsSoFar = 0;
 
 /** Runs one load for some rounds, and returns the turns of each side. */
 async function takeTurns(
   sides: readonly Side[],
   order: readonly Target[],
   { rounds, turnMs }: Pick<TurnsLoad, "rounds" | "turnMs">,
+  send: Send,
 ): Promise<Turn[][]> {
   const turns = sides.map((): Turn[] => []);
   for (let round = 0; round < rounds; round++) {
+    const seed = ++roundsSoFar;
     for (const target of order) {
       const at = sides.findIndex((side) => side.target === target);
-      turns[at]!.push(await takeTurn(sides[at]!, turnMs));
+      turns[at]!.push(await takeTurn(sides[at]!, { turnMs, seed }, send));
     }
   }
   return turns;
 }
 
-async function open(load: TurnsLoad, target: Target, fail: JobContext["fail"]): Promise<Side> {
-  const tally = { ...newTally(), open: true };
-  const ports = load.sparesLeader ? target.followerPorts : target.ports;
-
-  const sessions = await openAll({ ...load, ports }, tally);
-  for (const session of sessions) session.onFailure(fail);
-  return { load, target, sessions, tally };
-}
-
-/** @throws Error if a request is answered with an error */
-async function takeTurn({ load, target, sessions, tally }: Side, turnMs: number): Promise<Turn> {
-  const pacer = load.ratePerSecond === null ? null : new Pacer(sessions, load.ratePerSecond);
-  tally.reads.reset();
-  tally.writes.reset();
+async function takeTurn(side: Side, order: Omit<TurnOrder, "group">, send: Send): Promise<Turn> {
+  const { target } = side;
   const cpuBefore = totalCpuSeconds(target.pids);
-
-  const ownUsageBefore = process.cpuUsage();
-  const startedMs = performance.now();
   signal(target, "SIGCONT");
-  if (pacer === null) {
-    for (const session of sessions) session.start();
-  } else {
-    pacer.start();
-  }
-  await sleep(turnMs);
-
-  pacer?.stop();
-  await Promise.all(sessions.map((session) => session.stop()));
-  const seconds = (performance.now() - startedMs) / 1000;
-  const { user, system } = process.cpuUsage(ownUsageBefore);
+  const shares = await send(side, order);
   signal(target, "SIGSTOP");
 
-  if (tally.errors > 0) {
-    throw new Error(
-      `${tally.errors} requests of the load were answered with an error, the first with the ` +
-        `ZooKeeper error code ${tally.firstError}`,
-    );
-  }
-
-  const latency = latenciesOf(tally.reads, tally.writes);
   return {
-    seconds,
-    requests: latency.count,
+    seconds: (max(shares, ({ toMs }) => toMs)! - min(shares, ({ fromMs }) => fromMs)!) / 1000,
+    requests: sum(shares, ({ requests }) => requests),
     serverCpu: totalCpuSeconds(target.pids) - cpuBefore,
-    generatorCpu: (user + system) / 1e6,
-    p50: latency.percentiles.p50,
-    p99: latency.percentiles.p99,
-    lateP99: pacer?.lateness.percentile(99) ?? 0,
+    generatorCpu: shares.map(({ cpu }) => cpu),
+    reads: shares.flatMap(({ reads }) => reads),
+    writes: shares.flatMap(({ writes }) => writes),
+    lateMs: max(shares, ({ lateMs }) => lateMs)!,
   };
 }
 

@@ -3,26 +3,9 @@
  * have written with Node's `--cpu-prof`.
  */
 import { readdirSync, readFileSync } from "node:fs";
+import type { Profiler } from "node:inspector";
 import { join } from "node:path";
-
-interface ProfileNode {
-  readonly id: number;
-  readonly callFrame: {
-    readonly functionName: string;
-    readonly url: string;
-    readonly lineNumber: number;
-  };
-}
-
-interface Profile {
-  readonly nodes: readonly ProfileNode[];
-
-  /** The id of the node that was running at each sample. */
-  readonly samples: readonly number[];
-
-  /** Time in µs between consecutive samples. */
-  readonly timeDeltas: readonly number[];
-}
+import { frameOf, IDLE, labelOf } from "./frames.ts";
 
 const SHOWN_FUNCTIONS = 40;
 
@@ -35,15 +18,16 @@ export function hottestFunctions(directory: string): string {
 }
 
 function hottestOf(file: string): string {
-  const { nodes, samples, timeDeltas } = JSON.parse(readFileSync(file, "utf8")) as Profile;
-  const names = new Map(nodes.map((node) => [node.id, nameOf(node)]));
+  const profile: Profiler.Profile = JSON.parse(readFileSync(file, "utf8"));
+  const { nodes, samples = [], timeDeltas = [] } = profile;
+  const names = new Map(nodes.map((node) => [node.id, labelOf(frameOf(node.callFrame))]));
 
   const spent = new Map<string, number>();
   let busy = 0;
   for (const [i, id] of samples.entries()) {
     const name = names.get(id) ?? "?";
     const micros = timeDeltas[i] ?? 0;
-    if (name === "(idle)") continue;
+    if (name === IDLE) continue;
 
     busy += micros;
     spent.set(name, (spent.get(name) ?? 0) + micros);
@@ -54,11 +38,4 @@ function hottestOf(file: string): string {
     .slice(0, SHOWN_FUNCTIONS)
     .map(([name, micros]) => `${((micros / busy) * 100).toFixed(1).padStart(6)} %  ${name}`)
     .join("\n");
-}
-
-function nameOf({ callFrame: { functionName, url, lineNumber } }: ProfileNode): string {
-  const name = functionName === "" ? "(anonymous)" : functionName;
-  if (url === "") return name;
-
-  return `${name}  ${url.replace(/^.*\/build\//, "")}:${lineNumber + 1}`;
 }
