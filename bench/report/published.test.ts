@@ -76,8 +76,8 @@ test.for(["read latency, p50", "read latency, p99", "write latency, p50", "write
 );
 
 test("the README gets the worst row, even if that is no headline", () => {
-  const result = withCosts("3-at1000-r90", [40, 1, 2]);
-  expect(rowOfReadme(result, "CPU time of a request")).toContain("40.0 × worse");
+  const result = withCosts("3-60x50-r50", [40, 1, 2]);
+  expect(rowOfReadme(result, "50 % reads")).toContain("40.0 × worse");
 });
 
 test.for<[string, Partial<BenchResult>]>([

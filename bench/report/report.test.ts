@@ -60,7 +60,7 @@ test("the page contains its plots, and no number is missing", () => {
   expect(html).toContain("a &amp; b");
   expect(html).not.toContain("</script>");
 
-  expect(html.match(/<svg/g)?.length).toBe(10);
+  expect(html.match(/<svg/g)?.length).toBe(12);
 });
 
 test("scenario names are unique, and a full name selects only that scenario", () => {
