@@ -3,6 +3,7 @@ import type { Profiler } from "node:inspector";
 import { expect, test } from "vitest";
 import type { Waits } from "../probe/waits.ts";
 import { causeOf } from "./cause.ts";
+import { comparisonPage } from "./comparison-page.tsx";
 import type { Inspected } from "./inspection.ts";
 
 /** Names that begin with a capital letter are native code. */
@@ -38,7 +39,7 @@ function inspected(samples: Record<string, number>, waits: Partial<Waits> = {}, 
 
 const USUAL = { "step read": 1000, "step write": 1000, "(idle)": 5000 };
 const before = inspected(USUAL);
-const cpu = (change: number) => ({ change, low: change - 0.01, high: change + 0.01 });
+const cpu = (change: number) => ({ before: 2000, change, low: change - 0.01 });
 
 test("a native call counts for our function that makes it, whose line may have moved", () => {
   const now = inspected({ ...USUAL, "step read Stringify": 400, "step write": 1050 }, {}, 41);
@@ -71,15 +72,27 @@ test("the same samples for fewer requests are more time per request", () => {
 
 test.for([
   ["cannot tell for what", before],
-  ["may block it", inspected({ ...USUAL, "step write Fsync": 1000 })],
+  ["may block the event loop", inspected({ ...USUAL, "step write Fsync": 1000 })],
   ["late (a.js:1) set 40", inspected(USUAL, { timers: [{ place: placeOf("late"), count: 40 }] })],
-  ["their disks: 200 operations", inspected(USUAL, { fileOperations: 200 })],
+  ["per 1,000 requests: 200, before 100", inspected(USUAL, { fileOperations: 200 })],
   ["for a quorum: 900 µs", { ...before, commitMicros: 900 }],
 ] as const)("without more CPU time, the servers are waiting: %s", ([text, now]) => {
   expect(causeOf("round trip", cpu(0), { now, before }).findings).toEqual([
-    expect.stringContaining("so the servers are waiting"),
+    expect.stringContaining("so the servers are probably waiting"),
     expect.stringContaining(text),
   ]);
+});
+
+test("the page has the cause, and the script that draws its flame graph", async () => {
+  const now = inspected({ ...USUAL, "step guilty": 500 });
+  const cause = causeOf("reads", cpu(0.25), { now, before });
+  const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
+  const comparison = { date: "2026-01-02T03:04", machine, now: "", before: "", changes: [], cause };
+
+  const html = await comparisonPage(comparison, { reference: "0123456789", recorded: [] });
+  expect(html).toContain("<td>guilty (a.js:1)</td>");
+  expect(html).toContain(".d3-flame-graph rect{");
+  expect(html).toContain("== d3-flame-graph ");
 });
 
 test("CPU time that the profiles lack is blamed on other threads", () => {

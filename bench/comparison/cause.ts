@@ -3,7 +3,7 @@ import { median, sum } from "d3-array";
 import { differenceOf } from "../profile/difference.ts";
 import { frameOf, keyOf, labelOf } from "../profile/frames.ts";
 import { duration } from "../report/table.ts";
-import type { Cause, Estimate, FlameNode } from "../results.ts";
+import type { Cause, Change, FlameNode } from "../results.ts";
 import type { Inspected } from "./inspection.ts";
 import type { Sides } from "./pass.ts";
 import { percent } from "./statistics.ts";
@@ -14,44 +14,50 @@ const CPU_NOISE = 0.04;
 /** The waits are measured only briefly, so one is named only if it grew by this factor. */
 const NOTABLE_GROWTH = 1.25;
 
+/** The CPU time per request, in µs. */
+type CpuTime = Pick<Change, "before" | "change" | "low">;
+
 /**
  * @param figure the name of the figure that is worse
- * @param cpu the change of the CPU time per request, without a profiler; null if it is not known
+ * @param measured the CPU time without a profiler; null if it is not known
  */
-export function causeOf(figure: string, cpu: Estimate | null, sides: Sides<Inspected>): Cause {
+export function causeOf(figure: string, measured: CpuTime | null, sides: Sides<Inspected>): Cause {
   const { functions, flames } = differenceOf(sides.now.profiled, sides.before.profiled);
-  const waits = [...moreTimers(sides), ...moreDiskTime(sides), ...laterCommits(sides)];
-
-  const profiledChange = changeOf(flames);
-  const { change, low } = cpu ?? { change: profiledChange, low: profiledChange };
+  const { before, change, low } = measured ?? profiledTimeOf(flames);
   const hasGrown = change > CPU_NOISE && low > 0;
 
   const findings = [
     hasGrown
       ? `The CPU time per request grew (${percent(change)}).`
-      : `The CPU time per request did not grow measurably (${percent(change)}), so the servers ` +
-        "are waiting.",
+      : `The CPU time per request did not clearly grow (${percent(change)}), so the servers are ` +
+        "probably waiting.",
+    ...moreTimers(sides),
+    ...moreDiskTime(sides),
+    ...laterCommits(sides),
   ];
 
   // The profiler samples only the event loop's thread, whether that computes or is blocked.
-  if (hasGrown && profiledChange < change / 2) {
-    findings.push("Most of that growth seems to be in other threads, which are not profiled.");
+  const cpuGrowth = before * Math.max(change, CPU_NOISE);
+  const ofFunctions = sum(functions, (grown) => grown.now - grown.before);
+  if (hasGrown && Math.max(ofFunctions, flames.delta) < cpuGrowth / 3) {
+    findings.push("Most of the new CPU time seems to be in other threads, which are not profiled.");
   }
-  if (profiledChange > 2 * Math.max(change, CPU_NOISE) && functions.length > 0) {
+  if (ofFunctions > 2 * cpuGrowth) {
     findings.push(
-      `The event loop is busy for longer than that explains (${percent(profiledChange)}), so ` +
-        "a function below may block it, for example in a synchronous system call.",
+      "The functions below take longer than the CPU time explains, so one of them may block the " +
+        "event loop, for example in a synchronous system call.",
     );
   }
 
-  if (!hasGrown && findings.length === 1 && waits.length === 0) {
+  if (!hasGrown && findings.length === 1) {
     findings.push("The bench cannot tell for what: timers, disks and commits are about as before.");
   }
-  return { figure, findings: [...findings, ...waits], functions, flames };
+  return { figure, findings, functions, flames };
 }
 
-function changeOf({ value, delta }: FlameNode): number {
-  return delta / (value - delta);
+function profiledTimeOf({ value, delta }: FlameNode): CpuTime {
+  const before = value - delta;
+  return { before, change: delta / before, low: delta / before };
 }
 
 /** A sentence for each function that sets more timers than before. */
@@ -80,11 +86,11 @@ function moreDiskTime(sides: Sides<Inspected>): string[] {
   const micros = ({ waits }: Inspected) => median(waits, ({ fileMicros }) => fileMicros) ?? 0;
   if (!hasGrownNotably(sides, (side) => perThousand(side) * micros(side))) return [];
 
-  const describe = (side: Inspected) =>
-    `${perThousand(side).toFixed(0)} operations of typically ${duration(micros(side))}`;
+  const { now, before } = sides;
   return [
-    `They wait longer for their disks: ${describe(sides.now)} per 1,000 requests, before ` +
-      `${describe(sides.before)}.`,
+    `They wait more for their disks. Operations per 1,000 requests: ${perThousand(now).toFixed(0)}` +
+      `, before ${perThousand(before).toFixed(0)}. Median time of one: ${duration(micros(now))}, ` +
+      `before ${duration(micros(before))}.`,
   ];
 }
 
@@ -93,7 +99,7 @@ function laterCommits(sides: Sides<Inspected>): string[] {
 
   return [
     `A proposal waits longer for a quorum: ${duration(sides.now.commitMicros)} on average, ` +
-      `before ${duration(sides.before.commitMicros)}.`,
+      `before ${duration(sides.before.commitMicros)}. That includes the followers' disks.`,
   ];
 }
 

@@ -191,7 +191,7 @@ function judge(
   const remedy = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
   const advice =
     figure.group === "Costs"
-      ? "The bench ends as soon as the speeds are decided."
+      ? "That is no failure: the bench does not run longer only to decide a cost."
       : `${remedy} may decide it.`;
   return { verdict, doubt: `${why} ${advice}`, maxLoss };
 }
@@ -226,7 +226,7 @@ function whyTooWide({ low, high }: Estimate, { tolerance }: Figure, passes: numb
   const limit = `${tolerance * 100} %`;
   const hasMoved = low > 0 || high < 0;
   return hasMoved
-    ? "It is probably worse, but the measurement is too imprecise: the loss may be " +
-        `below ${tolerance * 50} % or above ${limit}.`
+    ? "It is probably worse, but the measurement is too imprecise to show a loss of more than " +
+        `${tolerance * 50} %, or to rule out one of ${limit}.`
     : `The ${passes} passes differ too much to rule out a loss of ${limit}.`;
 }

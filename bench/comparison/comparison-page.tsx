@@ -7,7 +7,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
 import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
-import { Data } from "../../harness/pages/viewer-document.tsx";
+import { Data, stylesOf } from "../../harness/pages/viewer-document.tsx";
 import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
 import type { Baseline, Cause, Change, Comparison, Verdict } from "../results.ts";
 import { FIGURES, HEADLINES } from "./figures.ts";
@@ -21,7 +21,7 @@ import {
   HEAD,
   headlinesOf,
   intervalText,
-  NOTES,
+  notesOf,
 } from "./report.ts";
 import { percent } from "./statistics.ts";
 
@@ -41,7 +41,7 @@ const colourOf = ({ verdict }: { readonly verdict: Verdict }) => COLOURS[verdict
 /** Returns a self-contained HTML document. */
 export async function comparisonPage(comparison: Comparison, baseline: Baseline): Promise<string> {
   const { now, before, changes, cause } = comparison;
-  const code = cause && (await bundle(inCheckout("bench/profile/flame-graph-main.ts")));
+  const code = cause && (await flameGraphCode());
 
   const heading = headlinesOf(changes).map(({ heading, verdict, meaning }) => (
     <>
@@ -53,7 +53,7 @@ export async function comparisonPage(comparison: Comparison, baseline: Baseline)
   return benchDocument(
     { ...comparison, code, heading, about: [`now: ${now}`, `before: ${before}`] },
     <>
-      <Section title="All figures" note={NOTES.join(" ")}>
+      <Section title="All figures" note={notesOf(changes).join(" ")}>
         <Table
           head={HEAD}
           numbersFrom={1}
@@ -70,6 +70,13 @@ export async function comparisonPage(comparison: Comparison, baseline: Baseline)
       <History {...baseline} />
     </>,
   );
+}
+
+async function flameGraphCode() {
+  // The library imports its style sheet, which the bundler cannot take.
+  const main = inCheckout("bench/profile/flame-graph-main.ts");
+  const code = await bundle(main, { moduleTypes: { ".css": "empty" } });
+  return { ...code, style: stylesOf("node_modules/d3-flame-graph/dist/d3-flamegraph.css") };
 }
 
 /** The recorded commits alone, as a self-contained HTML document for the site. */
@@ -200,7 +207,8 @@ function History({ reference, recorded }: Baseline) {
         note={
           `Each commit ran in turns with the same reference commit, ${reference.slice(0, 7)}, so ` +
           "the speed of the machine cancels out. A ratio of 1 means: the same as the reference. " +
-          "The vertical lines are 95 % confidence intervals."
+          "The vertical lines are 95 % confidence intervals. " +
+          "The reasons for losses are listed below."
         }
       >
         <Legend entries={Object.entries(COLOURS)} />

@@ -10,13 +10,22 @@ import { percent } from "./statistics.ts";
 
 export const HEAD = ["", "now", "before", "change", "95 % confidence interval", "verdict"];
 
-/** The sentences below the table. */
-export const NOTES = [
-  GROUPS.Costs,
-  'A latency is that of a typical short period. "Sustained" is one long turn with 90 % reads.',
-  "A read that waits behind a write of its own session counts as a read, including that wait.",
-  '"Not slower" rules out a loss of 10 %; for "sustained" 15 %; for a p99 25 % (reads) or 40 %.',
-];
+/** The sentences below the table, as far as they concern its figures. */
+export function notesOf(changes: readonly Change[]): string[] {
+  const notes: readonly (readonly [figures: RegExp, note: string])[] = [
+    [/^CPU time/, GROUPS.Costs],
+    [/sustained/, '"Sustained" is one long turn with 90 % reads.'],
+    [/^latency/, "A latency is the geometric mean over periods with at least 100 such requests."],
+    [/^latency/, "A read that waits behind a write of its own session counts as a read."],
+    [/./, '"Not slower" rules out a loss of 10 %, unless another tolerance follows here.'],
+    [/sustained/, 'The tolerance of "sustained" is 15 %.'],
+    [/p99/, "The tolerance of a p99 is 25 % for reads, and 40 % for writes."],
+  ];
+
+  return notes
+    .filter(([figures]) => changes.some(({ name }) => figures.test(name)))
+    .map(([, note]) => note);
+}
 
 /** The verdict on a group is the first of these that one of its figures has. */
 const PRECEDENCE: readonly Verdict[] = ["worse", "undecided", "better", "not-worse"];
@@ -44,7 +53,7 @@ export function resultText(changes: readonly Change[], cause: Cause | null = nul
   const paragraphs = [
     headlinesOf(changes).map(({ heading, meaning }) => `${heading}\n  ${meaning}`),
     formatTable([HEAD, ...changes.map(cells)], { right: [1, 2, 3, 4] }),
-    NOTES,
+    notesOf(changes),
     conclusionOf(changes),
     ...(cause === null ? [] : causeParagraphs(cause)),
   ];
@@ -90,7 +99,7 @@ export function cells(change: Change): string[] {
 export function conclusionOf(changes: readonly Change[]): string[] {
   const lines = changes
     .filter(({ verdict }) => verdict === "worse")
-    .map(({ name, change }) => `REGRESSION: ${name} has changed by ${percent(change)}.`);
+    .map(({ name, change }) => `REGRESSION: ${name} changed by ${percent(change)}.`);
   if (lines.length === 0) lines.push("No regression was found.");
 
   // Figures with the same reason share a line.

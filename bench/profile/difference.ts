@@ -3,7 +3,7 @@
  * by call stack for a differential flame graph. All times are µs per request, of all servers.
  */
 import type { Profiler } from "node:inspector";
-import { descending, greatest, median, sum } from "d3-array";
+import { descending, greatest, max, median, sum } from "d3-array";
 import type { FlameNode, GrownFunction } from "../results.ts";
 import { type Frame, frameOf, IDLE, keyOf, labelOf } from "./frames.ts";
 
@@ -24,6 +24,9 @@ interface Stack {
 }
 
 const SHOWN_FUNCTIONS = 5;
+
+/** A function that grew by less than this share of the first one would only distract. */
+const MIN_SHARE_OF_FIRST = 0.1;
 
 /** A smaller growth than this many standard deviations is taken for chance. */
 const MIN_DEVIATIONS = 3;
@@ -116,8 +119,9 @@ function grownFunctions(all: readonly Stack[]): GrownFunction[] {
       return { frame, stacks, callers, growth };
     });
 
+  const minGrowth = MIN_SHARE_OF_FIRST * (max(suspects, ({ growth }) => growth) ?? 0);
   return suspects
-    .filter(({ growth, stacks }) => isSignificant(growth, stacks))
+    .filter(({ growth, stacks }) => isSignificant(growth, stacks) && growth >= minGrowth)
     .sort((a, b) => descending(a.growth, b.growth))
     .slice(0, SHOWN_FUNCTIONS)
     .sort((a, b) => descending(growthOf(a.stacks), growthOf(b.stacks)))

@@ -25,6 +25,8 @@ function labelOf({ data: { name, value, delta } }: Drawn): string {
 const graph = flamegraph()
   .width(element.clientWidth)
   .inverted(true)
+  // The file would crowd a box. It is shown when the pointer is on it.
+  .getName(({ data }: Drawn) => data.name.replace(/ \(\S+:\d+\)$/, ""))
   .setColorMapper(colourOf)
   .setLabelHandler(labelOf);
 select(element).datum(root).call(graph);

@@ -27,7 +27,8 @@ export const IDLE = "(idle)";
 const sourceMaps = new Map<string, SourceMap | null>();
 
 export function frameOf({ functionName, url, lineNumber, columnNumber }: CallFrame): Frame {
-  const name = functionName === "" ? "(anonymous)" : functionName;
+  // The bundler adds "$1" to a name that two modules have.
+  const name = functionName === "" ? "(anonymous)" : functionName.replace(/\$\d+$/, "");
   const isOwn = url.startsWith("file:") && !url.includes("/node_modules/");
 
   // A place without a mapping gives an empty object.

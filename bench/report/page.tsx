@@ -55,8 +55,8 @@ interface Head {
   /** One line about each system. */
   readonly about: readonly string[];
 
-  /** The page's script, if it has one. */
-  readonly code?: Pick<DocumentParts, "script" | "notices"> | null;
+  /** The page's script with its style, if it has one. */
+  readonly code?: Omit<DocumentParts, "title"> | null;
 }
 
 /** The frame of the bench's pages, with a header that says when and where the run was made. */
@@ -69,7 +69,11 @@ export function benchDocument(
     `Linux ${machine.kernel}`;
 
   return htmlDocument(
-    { title: `Zoetrope bench, ${date.slice(0, 10)}`, style: BENCH_STYLE, ...code },
+    {
+      title: `Zoetrope bench, ${date.slice(0, 10)}`,
+      ...code,
+      style: BENCH_STYLE + (code?.style ?? ""),
+    },
     <main>
       <header>
         {heading}
