@@ -4,7 +4,8 @@ import { scheduleOf } from "../generate.ts";
 import { DifferenceReport } from "./difference-report.ts";
 import { differencesBetween } from "./differences.ts";
 import { type Narration, narrate } from "./narration.ts";
-import { type Action, type Recording, record } from "./recording.ts";
+import { type Recording, record } from "./recording.ts";
+import type { Action } from "./turns.ts";
 
 const SCHEDULE = {
   ...scheduleOf(1),

@@ -9,8 +9,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { formatValue } from "../oracle/messages.ts";
 import { type Deed, describeDeed, type Narration, narrate } from "./narration.ts";
-import type { Action, Recording, Turn } from "./recording.ts";
 import { storyOf } from "./story.ts";
+import { type Action, areSame, type Compared, isSame, type Turn } from "./turns.ts";
 
 /**
  * What a difference concerns. Only `behaviour` (packets, answers, connections and the disk) can
@@ -57,7 +57,7 @@ const MAX_KINDS_OF_AN_ASPECT = 12;
 /** Of a longer list of deeds, only the first are shown. */
 const MAX_SHOWN_DEEDS = 4;
 
-export function differencesBetween(before: Recording, now: Recording): Differences {
+export function differencesBetween(before: Compared, now: Compared): Differences {
   const differences: Difference[] = [];
   const found = (aspect: Aspect) => differences.filter((it) => it.aspect === aspect);
   let narration: Narration | undefined;
@@ -96,7 +96,7 @@ export function differencesBetween(before: Recording, now: Recording): Differenc
 }
 
 /** The moments of both runs, in the order of time. */
-function momentsOf(before: Recording, now: Recording): Moment[] {
+function momentsOf(before: Compared, now: Compared): Moment[] {
   const moments = new Map<string, Moment>();
   const add = (side: "before" | "now", { atMs, server, actions }: Turn): void => {
     if (actions.length === 0) return;
@@ -114,7 +114,7 @@ function momentsOf(before: Recording, now: Recording): Moment[] {
   return [...moments.values()].filter(({ atMs }) => atMs < endMs).sort((a, b) => a.atMs - b.atMs);
 }
 
-function failedAtMs({ outcome, turns }: Recording): number {
+function failedAtMs({ outcome, turns }: Compared): number {
   return outcome.failures.length === 0 ? Number.POSITIVE_INFINITY : (turns.at(-1)?.atMs ?? 0);
 }
 
@@ -122,17 +122,6 @@ function aspectOf({ type }: Action): Aspect {
   if (type === "timer.set") return "timers";
   if (type === "word") return "monitoring";
   return type === "logger.write" ? "logs" : "behaviour";
-}
-
-const areSame = (before: readonly Action[], now: readonly Action[]): boolean =>
-  before.length === now.length && before.every((action, at) => isSame(action, now[at]!));
-
-/** This runs for every action of every run, so it avoids the slow `isDeepStrictEqual`. */
-function isSame(before: Action, now: Action): boolean {
-  if (before.type !== now.type) return false;
-  for (const key in before.fields) if (before.fields[key] !== now.fields[key]) return false;
-  for (const key in now.fields) if (before.fields[key] !== now.fields[key]) return false;
-  return before.bytes === undefined || before.bytes.equals(now.bytes!);
 }
 
 /** Whether both sides ask the same of their host, apart from the bytes. */
@@ -221,7 +210,7 @@ function otherContent(before: Deed, now: Deed): Contrast {
 
 function sideBySide(before: readonly Deed[], now: readonly Deed[]): string[] {
   const column = (label: string, deeds: readonly Deed[]) => {
-    const lines = deeds.slice(0, MAX_SHOWN_DEEDS).map(describeDeed);
+    const lines = deeds.slice(0, MAX_SHOWN_DEEDS).map((deed) => describeDeed(deed));
     if (deeds.length > MAX_SHOWN_DEEDS) lines.push(`and ${deeds.length - MAX_SHOWN_DEEDS} more`);
     if (deeds.length === 0) lines.push("does nothing of this kind at this moment");
     return lines.map((line, at) => `  ${(at === 0 ? label : "").padEnd(8)}${line}`);

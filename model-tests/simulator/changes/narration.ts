@@ -1,4 +1,4 @@
-/** Tells a recorded run (recording.ts) in words: what each server receives, and what it does. */
+/** Tells a recorded run (turns.ts) in words: what each server receives, and what it does. */
 import type { Input } from "../../../src/common/io/inputs-and-effects.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import {
@@ -9,8 +9,8 @@ import {
   RECORD_OVERHEAD_BYTES,
 } from "../../../src/server/persistence/log/log-format.ts";
 import { formatValue } from "../oracle/messages.ts";
-import type { Action, Cause, Turn } from "./recording.ts";
 import { type Streams, streamsOf } from "./streams.ts";
+import type { Action, Cause, Turn } from "./turns.ts";
 
 /** Something that a server does, or that happens to it. An action can consist of several. */
 export interface Deed {
@@ -43,7 +43,7 @@ export function narrate(turns: readonly Turn[]): Narration {
 const MAX_LINE_LENGTH = 200;
 
 /** One line, such as `sends COMMIT to s2 (zxid 0x100000001)`. */
-export function describeDeed({ what, content }: Deed): string {
+export function describeDeed({ what, content }: Deed, maxLength = MAX_LINE_LENGTH): string {
   const fields = Object.entries(content)
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) =>
@@ -51,7 +51,7 @@ export function describeDeed({ what, content }: Deed): string {
     );
 
   const line = fields.length === 0 ? what : `${what} (${fields.join(", ")})`;
-  return line.length > MAX_LINE_LENGTH ? `${line.slice(0, MAX_LINE_LENGTH)}…` : line;
+  return line.length > maxLength ? `${line.slice(0, maxLength)}…` : line;
 }
 
 interface Connection {
@@ -88,7 +88,7 @@ const VERBS: Partial<Record<Action["type"], string>> = {
 };
 
 /** Follows the connections of one server. A new process uses their ids again, and replaces them. */
-class Narrator {
+export class Narrator {
   readonly #connections = new Map<unknown, Connection>();
 
   deedsOfCause(cause: Cause): Deed[] {

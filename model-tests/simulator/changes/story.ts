@@ -3,7 +3,7 @@
  * changed code that it has executed, and the last things that have happened to it.
  */
 import { describeDeed, type Narration } from "./narration.ts";
-import type { Recording, Turn } from "./recording.ts";
+import type { Compared, Turn } from "./turns.ts";
 
 const SHOWN_DEEDS = 8;
 const SHOWN_PLACES = 3;
@@ -19,7 +19,7 @@ interface Point {
 /** Lines for the reader. They are about the working tree, unless they say otherwise. */
 export function storyOf(
   point: Point,
-  { before, now }: { readonly before: Recording; readonly now: Recording },
+  { before, now }: { readonly before: Compared; readonly now: Compared },
   narration: Narration,
 ): string[] {
   const turns = turnsUpTo(point, now);
@@ -37,7 +37,7 @@ const section = (title: string, lines: readonly string[]): string[] =>
 const timed = (atMs: number, text: string): string => `${(atMs / 1000).toFixed(4)} s  ${text}`;
 
 /** The turns of the server's current process. */
-function turnsUpTo({ server, atMs }: Point, { turns }: Recording): Turn[] {
+function turnsUpTo({ server, atMs }: Point, { turns }: Compared): Turn[] {
   const own = turns.filter((turn) => turn.server === server && turn.atMs <= atMs);
   const start = own.findLastIndex(({ causes }) =>
     causes.some((cause) => cause.type === "input" && cause.input.type === "STARTED"),

@@ -346,6 +346,7 @@ interface RaiseParams {
 
 /** Before `start`, no state is active. */
 const NOT_STARTED: StateConfiguration = {
+  chart: "",
   path: "",
   handlerNames: {},
   active: new Set(),

@@ -34,6 +34,9 @@ type Timer = AnyStateNode["after"][number];
 
 /** The table has a row for each leaf state and a column for each event type. */
 export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
+  /** The id of the chart. */
+  readonly chart: string;
+
   /** Dotted path of each state, by its index. */
   readonly states: readonly StateOf<M>[];
 
@@ -61,6 +64,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
   constructor(chart: M, { runsTimers }: { readonly runsTimers: boolean }) {
     checkCompilable(chart);
+    this.chart = chart.id;
 
     // The table is filled by sending events without any data, from which a delay could not be
     // computed. So the interpreter gets delays of 0, and `delayMs` uses the real ones.

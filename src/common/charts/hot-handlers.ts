@@ -35,12 +35,25 @@ export type HandlersOf<Hot extends HotPair, Functions extends Readonly<Record<Ho
 /** The functions for the events that are hot in the current state. */
 export type HotFunctions<Functions> = { readonly [Event in keyof Functions]?: Functions[Event] };
 
+/** Is told of a hot event just before its handler runs. `state` is as in `StateConfiguration`. */
+type HotWatcher = (chart: string, state: string, event: string) => void;
+
+let watcher: HotWatcher | null = null;
+
+/**
+ * Reports the hot events of all handlers that are looked up from now on, for `npm run replay`. Some
+ * modules look theirs up when they are loaded. Handlers that were looked up before cost no more.
+ */
+export function watchHotEvents(watch: HotWatcher): void {
+  watcher = watch;
+}
+
 /**
  * Looks up the function for each event that is hot in one combination of active states. `handlers`
  * has the functions by name; the result has them by event type.
  */
 export function functionsIn<Functions>(
-  { path, handlerNames: admitted }: StateConfiguration,
+  { chart, path, handlerNames: admitted }: StateConfiguration,
   handlers: Readonly<Record<string, unknown>>,
 ): HotFunctions<Functions> {
   const functions: Record<string, unknown> = Object.create(null);
@@ -51,8 +64,16 @@ export function functionsIn<Functions>(
       perform !== undefined,
       `The handler ${name} exists, because the state ${path} names it for the event ${event}.`,
     );
-    functions[event] = perform;
+    functions[event] = watcher === null ? perform : watched(perform, watcher, chart, path, event);
   }
 
   return functions as HotFunctions<Functions>;
+}
+
+function watched(perform: unknown, watch: HotWatcher, ...about: Parameters<HotWatcher>) {
+  // Some handlers are methods.
+  return function (this: unknown, ...args: unknown[]): unknown {
+    watch(...about);
+    return (perform as (...args: unknown[]) => unknown).apply(this, args);
+  };
 }

@@ -19,6 +19,9 @@ import { assert } from "../assert.ts";
  * can be computed before an event arrives.
  */
 export interface StateConfiguration {
+  /** The id of the chart. */
+  readonly chart: string;
+
   /**
    * Dotted path of the leaf state; the leaves of parallel states in document order, joined by a
    * comma.
@@ -189,6 +192,7 @@ function describeConfiguration(
   }
 
   return {
+    chart: machine.id,
     path: leaves.map(pathOf).join(","),
     handlerNames,
     active: new Set([...nodes].map(pathOf)),
