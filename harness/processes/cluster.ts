@@ -81,6 +81,9 @@ const SETTINGS = [
 
 const TRACE_FILE = "trace.jsonl";
 
+/** The folder of a server in which each of its processes leaves a recording. */
+export const RECORDINGS = "recordings";
+
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;
 
@@ -337,9 +340,12 @@ function configOf(
 
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
-    // Steps of the charts, for trace validation.
+    // The steps of the charts for trace validation, and the inputs for npm run replay.
     ...(systemAt(own, options).kind === "zoetrope"
-      ? [`zoetrope.traceFile=${join(directory, TRACE_FILE)}`]
+      ? [
+          `zoetrope.traceFile=${join(directory, TRACE_FILE)}`,
+          `zoetrope.recordingDir=${join(directory, RECORDINGS)}`,
+        ]
       : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
     `admin.serverPort=${own.admin}`,

@@ -31,6 +31,9 @@ export interface System {
   /** Set for a release of Apache ZooKeeper, for tools that start it with their own JVM options. */
   readonly classPath?: string;
 
+  /** Set for Zoetrope: the folder with the compiled modules of its servers. */
+  readonly build?: string;
+
   /** Whether another program stands between this process and the server. */
   readonly isWrapped: boolean;
 
@@ -110,7 +113,8 @@ export function systemOf({
       main: serverBuild === undefined ? inCheckout("build/bundle/main.js") : entryOf(serverBuild),
       ipc: true,
     });
-    return { ...common, name: "Zoetrope", kind: peer, launcher };
+    const build = serverBuild ?? inCheckout("build");
+    return { ...common, name: "Zoetrope", kind: peer, launcher, build };
   }
 
   if (serverBuild !== undefined) {

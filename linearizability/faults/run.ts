@@ -5,6 +5,7 @@
  */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { fingerprintOf } from "../../harness/build-fingerprint.ts";
 import { Cluster, type ClusterOptions } from "../../harness/processes/cluster.ts";
 import { processesLack } from "../../harness/processes/disk/process-disks.ts";
 import { HOST } from "../../harness/processes/ports.ts";
@@ -474,6 +475,7 @@ function manifest(
     batch,
     box: system.kind === "given" && system.dataDirs.length === 0 ? "black" : "white",
     system: system.kind === "given" ? (given?.name ?? "unknown") : system.name,
+    ...("build" in system && { build: fingerprintOf(system.build) }),
     promises: system.kind === "zoetrope" ? "zoetrope" : "zookeeper",
     servers: Array.from({ length: plan.servers }, (_, index) => index + 1),
     workloads: workloads.map(({ name }) => name),

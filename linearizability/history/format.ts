@@ -14,6 +14,7 @@
  *       servers/<id>/before-<n>/          copies from before the n-th loss of data: the files of a
  *                                         directory that was emptied, or the log that was damaged
  *       servers/<id>/server.log           the server's log; traces and other files may be beside it
+ *       servers/<id>/recordings/          the inputs of each process, for npm run replay
  *       report/                           written by the checker
  *
  * The first line is a `header`, the last an `end`. Without the latter, the file was truncated and
@@ -99,6 +100,9 @@ export const RunManifest = S.Struct({
    */
   box: S.Literal("white", "black"),
   system: S.String,
+
+  /** For servers of Zoetrope: a fingerprint of their code (harness/build-fingerprint.ts). */
+  build: S.optional(S.String),
 
   /**
    * "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope

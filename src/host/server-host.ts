@@ -18,7 +18,7 @@ import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
 import type { LostLog } from "../server/persistence/storage-facts.ts";
-import { Server } from "../server/server.ts";
+import { Server, type ServerOptions } from "../server/server.ts";
 import type { Database } from "../server/tree/database.ts";
 import { watchKeytab } from "./config/keytab-watch.ts";
 import { prepareDirectories, recordServerId } from "./config/load-config.ts";
@@ -43,6 +43,7 @@ import { descriptorBudget } from "./net/descriptor-budget.ts";
 import { LateHeartbeats } from "./net/late-heartbeats.ts";
 import { Sockets } from "./net/sockets.ts";
 import { ACCEPT_SLICE_MS } from "./net/transport.ts";
+import { recordedServer } from "./recording/recorder.ts";
 import { transportsFor } from "./transports.ts";
 
 /** A server that runs in this process. */
@@ -271,7 +272,7 @@ class ServerHost {
     this.#membershipFiles = files;
 
     const dirs = diskDirs(config.dataDir, config.dataLogDir);
-    this.#server = new Server({
+    const options: ServerOptions = {
       config,
       environment,
       stopwatch: environment.monotonicMs,
@@ -284,7 +285,11 @@ class ServerHost {
       configurationHistory: files.history,
       membershipChanged: (configuration) => files.store(configuration),
       ...(trace === null ? {} : { traced: (line) => trace.add(line) }),
-    });
+    };
+    this.#server =
+      config.recordingDir === null
+        ? new Server(options)
+        : recordedServer(options, config.recordingDir, logger);
 
     const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
     this.#lateHeartbeats = new LateHeartbeats(syncLimitMs, environment.monotonicMs);

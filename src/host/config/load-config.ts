@@ -130,6 +130,7 @@ export function withAbsolutePaths(config: ServerConfig): ServerConfig {
     dataDir: resolve(config.dataDir),
     dataLogDir: resolve(config.dataLogDir),
     traceFile: absolute(config.traceFile),
+    recordingDir: absolute(config.recordingDir),
     auditFile: absolute(config.auditFile),
     clientTls: withAbsoluteStores(config.clientTls),
     quorumTls: withAbsoluteStores(config.quorumTls),

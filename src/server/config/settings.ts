@@ -132,6 +132,8 @@ export interface Settings
   readonly unusedContainerMs: number;
   /** The file to which the steps of the server's statecharts are appended; null: no trace. */
   readonly traceFile: string | null;
+  /** The directory in which the server records all its inputs, for tests; null: no recording. */
+  readonly recordingDir: string | null;
 }
 
 /** The settings while they are being read. */

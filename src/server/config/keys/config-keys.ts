@@ -91,6 +91,7 @@ export const DEFAULTS: Settings = {
   ...ADMIN_DEFAULTS,
   ...AUDIT_DEFAULTS,
   traceFile: null,
+  recordingDir: null,
 };
 
 /** The rule for each key with a fixed name, unlike `server.N` or `authProvider.*`. */
@@ -172,6 +173,7 @@ export const KEYS = {
   ...ADMIN_KEYS,
   ...AUDIT_KEYS,
   "zoetrope.traceFile": fileKey("traceFile", text("a file")),
+  "zoetrope.recordingDir": fileKey("recordingDir", text("a directory")),
 } satisfies Record<string, KeyRule>;
 
 /** All keys with a fixed name. */
