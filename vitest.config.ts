@@ -27,6 +27,7 @@ const PROJECTS = {
     "harness/processes/**/*.test.ts",
     "model-tests/models/commands.test.ts",
     "linearizability/traces/ensemble.test.ts",
+    "scripts/replay/replay.test.ts",
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,durability,log-appender}.test.ts",
     "src/host/http/http-service.test.ts",

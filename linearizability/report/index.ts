@@ -15,6 +15,7 @@ import { describeVerdict } from "../checker/verdict/results.ts";
 import { operationOf, summaryOf } from "../checker/verdict/summary.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { type ChartsOf, replayLinkOf, writeReplay } from "./replay-page.ts";
+import { prepareReplay } from "./replay-subjects.ts";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";
@@ -56,9 +57,12 @@ export async function writeReport(
   const chartsOf: ChartsOf = (violation) =>
     replay.isWritten ? replayLinkOf(judgement, violation) : null;
 
+  const violations = explanations.map(({ violation }) => violation);
+  const replayable = await prepareReplay(judgement, violations, folder);
+
   const page = join(folder, PAGE_FILE);
   const { pageOf } = await import("./page.tsx");
-  writeFileSync(page, await pageOf(judgement, explanations, alone, chartsOf));
+  writeFileSync(page, await pageOf(judgement, explanations, alone, chartsOf, replayable));
   writeFileSync(
     join(folder, JSON_FILE),
     `${JSON.stringify(dataOf(judgement, explanation, chartsOf), null, 2)}\n`,
@@ -71,7 +75,9 @@ export async function writeReport(
         link === null
           ? replay.problem
           : `The servers' charts at that moment: ${pathToFileURL(folder).href}/${link}`;
-      return [explained.group.first, textOf(judgement, explained, charts, alone[at]!)];
+      const text = textOf(judgement, explained, charts, alone[at]!);
+      if (replayable !== null) text.push(`Replay it step by step: ${replayable.commandOf(at)}`);
+      return [explained.group.first, text];
     }),
   );
   writeFileSync(join(folder, NARRATIVE_FILE), `${narrativeOf(judgement, narratives).join("\n")}\n`);

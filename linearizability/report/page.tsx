@@ -38,6 +38,7 @@ import {
 import { ProgramHead, ProgramSection } from "./program-section.tsx";
 import { ReachSection } from "./reach-section.tsx";
 import type { ChartsOf } from "./replay-page.ts";
+import type { Replayable } from "./replay-subjects.ts";
 import { drawingOf } from "./run-diagram.ts";
 
 /** Of a shorter history, neither throughput nor percentiles mean anything. */
@@ -53,6 +54,7 @@ export function pageOf(
   explanations: readonly Explanation[],
   alone: readonly (string | null)[],
   chartsOf: ChartsOf = () => null,
+  replayable: Replayable | null = null,
 ): Promise<string> {
   const { history, figures, verdict, manifest } = judgement;
   const [explanation = null, ...others] = explanations;
@@ -64,6 +66,7 @@ export function pageOf(
   return documentOf(`${verdict}: ${manifest.name}`, [
     head(judgement, explanation, chartsOf),
     explanation && picture(judgement, explanation, alone[0]!),
+    replayable && <ReplaySection {...replayable} />,
     explanation && folded(judgement, explanation, chartsOf),
     judgement.experience && <ProgramSection experience={judgement.experience} />,
     guarantees(judgement),
@@ -72,6 +75,11 @@ export function pageOf(
       <Section title={`Another violation: ${titleOf(other.violation)}`}>
         {other.violation.summary}
         <ChartsLink href={chartsOf(other.violation)} />
+        {replayable && (
+          <p>
+            Replay it step by step: <code>{replayable.commandOf(at + 1)}</code>
+          </p>
+        )}
       </Section>,
       picture(judgement, other, alone[at + 1]!),
       folded(judgement, other, chartsOf),
@@ -93,6 +101,27 @@ export function pageOf(
     history.hasTimes && lanes(judgement, explanations),
     remarks(judgement, explanations, chartsOf),
   ]);
+}
+
+function ReplaySection({ commandOf, transitions }: Replayable) {
+  const rows = transitions.map(({ server, text, place, link }) => ({
+    cells: [server, <a href={link}>{text}</a>, <code>{place}</code>],
+  }));
+
+  return (
+    <Section title="Inside the servers">
+      <p>
+        Replay it step by step: <code>{commandOf(0)}</code>
+      </p>
+      {rows.length > 0 && [
+        <p>
+          The servers took these transitions in the steps that handled the marked request. A step
+          can handle other requests too.
+        </p>,
+        <Table head={["server", "transition", "source"]} rows={rows} />,
+      ]}
+    </Section>
+  );
 }
 
 function head(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf) {

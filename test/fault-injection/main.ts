@@ -23,9 +23,10 @@ const command = commandLine(
   smoke is that command as is (two minutes). In power-loss, the servers lose what they have not
   synced (two minutes). The job standard makes 20 runs on five servers (half an hour). The job
   nightly makes a run for each nemesis (an hour), and needs root. All but smoke need strace. Each
-  run prints the command that repeats it, and is kept in the folder runs.
+  run prints the command that repeats it, and is kept in the folder runs. It is then replayed.
 
-  Exit code: 0 all nemeses have acted and all guarantees held, 1 otherwise, 2 wrong usage.`,
+  Exit code: 0 all nemeses have acted, all guarantees held, and all replays had identical effects;
+  1 otherwise; 2 wrong usage.`,
 )
   .addArgument(new Argument("[jobs...]", "default: smoke").choices(Object.keys(JOBS) as Job[]))
   .option("--seed <n>", "the seed of each job (default: a new one)", integer(0));
@@ -43,7 +44,8 @@ await runTool(command, async (jobs, { seed }) => {
     const options = [...JOBS[job], ...(seed === undefined ? [] : [`--seed ${seed}`])];
     const added = options.length === 0 ? "" : ` -- ${options.join(" ")}`;
 
-    const problem = await problemOf(line.replace(" &&", `${added} &&`));
+    // The replay fails unless each server does exactly the same again on its recorded inputs.
+    const problem = await problemOf(`${line.replace(" &&", `${added} &&`)} && npm run replay`);
     console.log(problem === null ? `ok    ${job}` : `FAIL  ${job}: ${problem}`);
     if (problem !== null) failures++;
   }

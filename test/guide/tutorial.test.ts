@@ -2,6 +2,7 @@
  * Follows docs/tutorial.md in a copy of the checkout. The commands, the edit and the expected
  * output are read from the page. Only the ports and the leader's pid are replaced.
  */
+import { once } from "node:events";
 import {
   cpSync,
   mkdtempSync,
@@ -15,7 +16,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
-import { inCheckout } from "../../harness/checkout.ts";
+import WebSocket from "ws";
+import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 
@@ -35,7 +37,8 @@ test("a reader can follow the tutorial", { timeout: 900_000 }, async () => {
 
   await killLeader(directory, next);
 
-  applyDiff(directory, next().input);
+  const diff = next().input;
+  applyDiff(directory, diff);
 
   for (const check of [next(), next()]) {
     const { exitCode, all } = await shell(directory, check.input);
@@ -44,11 +47,17 @@ test("a reader can follow the tutorial", { timeout: 900_000 }, async () => {
   }
   await loseWrite(directory, next(), next());
 
-  for (const undoing of steps) {
-    const { exitCode, all } = await shell(directory, undoing.input);
-    expect(all).toMatch(undoing.output);
-    expect(exitCode).toBe(0);
-  }
+  const follow = async ({ input, output }: Step, exitCode: number): Promise<void> => {
+    const result = await shell(directory, input);
+    expect(result.all).toMatch(output);
+    expect(result.exitCode).toBe(exitCode);
+  };
+  await follow(next(), 0);
+  await standOnGuiltyLine(directory, next(), diff);
+
+  // After the fix, the replay differs, and the simulator passes.
+  for (const exitCode of [0, 1, 0]) await follow(next(), exitCode);
+  expect(steps).toEqual([]);
 });
 
 test("the expected lines must occur in order, whatever their numbers are", () => {
@@ -119,6 +128,45 @@ async function loseWrite(directory: string, faults: Step, checker: Step): Promis
     expect(exitCode).toBe(1);
     return;
   }
+}
+
+/** Does what the page asks of the reader's debugger, through V8's inspector protocol. */
+async function standOnGuiltyLine(directory: string, inspect: Step, diff: string): Promise<void> {
+  const replay = shell(directory, `NODE_OPTIONS=--inspect-port=0 ${inspect.input}`);
+  let printed = "";
+  replay.all.on("data", (chunk) => {
+    printed += chunk;
+  });
+  await expect.poll(() => printed, SERVERS_WAIT).toMatch(/ws:\S+\n/);
+  expect(printed).toMatch(inspect.output);
+
+  const socket = new WebSocket(/ws:\S+/.exec(printed)![0]);
+  const pauses: { functionName: string }[] = [];
+  socket.on("message", (text) => {
+    const { method, params } = JSON.parse(String(text));
+    if (method === "Debugger.paused") pauses.push(params.callFrames[0]);
+  });
+  let id = 0;
+  const send = (method: string, params = {}) =>
+    socket.send(JSON.stringify({ id: ++id, method, params }));
+
+  await once(socket, "open");
+  send("Debugger.enable");
+  send("Runtime.runIfWaitingForDebugger");
+  await expect.poll(() => pauses, SERVERS_WAIT).toMatchObject([{ functionName: "step" }]);
+
+  // A debugger finds this line of the compiled module through its source map.
+  const file = compiledFileOf(/^--- (.+)/.exec(diff)![1]!);
+  const lines = readFileSync(join(directory, file), "utf8").split("\n");
+  const lineNumber = lines.findIndex((line) => line.includes("voters.some((id) => (ackedUpTo"));
+  send("Debugger.setBreakpointByUrl", { urlRegex: `${file}$`, lineNumber });
+  send("Debugger.resume");
+  await expect
+    .poll(() => pauses[1], SERVERS_WAIT)
+    .toHaveProperty("functionName", "quorumHasLogged");
+
+  socket.close();
+  expect((await replay).exitCode).toBe(0);
 }
 
 // --- the page

@@ -1,0 +1,111 @@
+/**
+ * What the report tells `npm run replay` about its violations: which requests and txns to follow
+ * through the servers. And what it gets back: the transitions that have handled the marked one.
+ */
+import { existsSync } from "node:fs";
+import { join, relative } from "node:path";
+import * as S from "effect/Schema";
+import { execaNode } from "execa";
+import { inCheckout } from "../../harness/checkout.ts";
+import { quoted } from "../../harness/processes/shell.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
+import type { Judgement } from "../checker/check-run.ts";
+import { describeOp } from "../checker/findings/describe.ts";
+import { titleOf } from "../checker/findings/promises.ts";
+import { culpritOf, type Violation } from "../checker/findings/violation.ts";
+import { isWrite } from "../history/operations.ts";
+
+export const SUBJECTS_FILE = "replay.json";
+
+/** More requests would bury the marked one. */
+const MAX_REQUESTS = 3;
+
+const Subject = S.Struct({
+  title: S.String,
+  summary: S.String,
+  requests: S.Array(
+    S.Struct({ session: S.String, xid: S.Number, isMarked: S.Boolean, text: S.String }),
+  ),
+
+  /** A watch event that is wrong. */
+  event: S.NullOr(S.Struct({ session: S.String, path: S.String, zxid: S.Number })),
+
+  /** A txn that is none of those requests; -1 if there is none. */
+  zxid: S.Number,
+  crashedServer: S.NullOr(S.Number),
+});
+export type Subject = typeof Subject.Type;
+
+/** The violations that the report explains, in its order. `startedAt` is in ms since 1970. */
+export const Subjects = S.Struct({ startedAt: S.Number, violations: S.Array(Subject) });
+
+/** A transition that a server has taken for the marked request. `link` is relative to the report. */
+export interface TransitionLink {
+  readonly server: number;
+  readonly text: string;
+  readonly place: string;
+  readonly link: string;
+}
+
+export interface Replayable {
+  /** The command that replays the violation with this index. */
+  commandOf(at: number): string;
+
+  /** Those of the first violation; empty if this checkout's code is not the recorded one. */
+  readonly transitions: readonly TransitionLink[];
+}
+
+/** Writes the subjects into the report's `folder`; null if there is nothing to replay. */
+export async function prepareReplay(
+  judgement: Judgement,
+  violations: readonly Violation[],
+  folder: string,
+): Promise<Replayable | null> {
+  const { history, manifest } = judgement;
+  const run = join(folder, "..");
+  if (manifest.build === undefined || !existsSync(join(run, "servers"))) return null;
+
+  writeJsonFile(Subjects, join(folder, SUBJECTS_FILE), {
+    startedAt: history.startedAt,
+    violations: violations.map((violation) => subjectOf(judgement, violation)),
+  });
+  if (violations.length === 0) return null;
+
+  // The verdict does not depend on this. If it fails, it says why on stderr.
+  const program = inCheckout("build/scripts/replay/main.js");
+  const options = { nodeOptions: [], stderr: "inherit", reject: false } as const;
+  const { failed, stdout } = await execaNode(program, [run, "--for-report"], options);
+
+  const command = `npm run replay -- ${quoted(relative(process.cwd(), run) || ".")}`;
+  return {
+    commandOf: (at) => (at === 0 ? command : `${command} --violation ${at + 1}`),
+    transitions: failed ? [] : JSON.parse(stdout),
+  };
+}
+
+function subjectOf({ history }: Judgement, violation: Violation): Subject {
+  const { operations, events } = history;
+  const { sessions } = operations;
+  const ops = [...new Set([...violation.ops, ...(violation.diverged?.ops ?? [])])];
+
+  // A client uses the same negative xid for all its requests of one kind.
+  const followed = ops.filter((op) => operations.xid[op]! > 0).slice(0, MAX_REQUESTS);
+  const marked = violation.diverged?.ops[0] ?? culpritOf(violation);
+  const requests = followed.map((op) => ({
+    session: sessions.text(sessions.ids[operations.session[op]!]!),
+    xid: operations.xid[op]!,
+    isMarked: op === marked,
+    text: describeOp(operations, op),
+  }));
+
+  const event = events.find(({ line }) => line === violation.line);
+  const hasWrite = followed.some((op) => isWrite(operations.op[op]!));
+  return {
+    title: titleOf(violation),
+    summary: violation.summary,
+    requests,
+    event: event ? { session: event.session, path: event.path, zxid: event.zxid } : null,
+    zxid: hasWrite ? -1 : violation.zxid,
+    crashedServer: violation.crashedServer ?? null,
+  };
+}

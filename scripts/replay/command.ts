@@ -1,0 +1,198 @@
+/** What `npm run replay` does with a run, and what it says about it. */
+import { existsSync } from "node:fs";
+import { open as openInspector } from "node:inspector";
+import { join } from "node:path";
+import { least, sum } from "d3-array";
+import { fingerprintOf } from "../../harness/build-fingerprint.ts";
+import { inCheckout } from "../../harness/checkout.ts";
+import { newestRuns, openRun, reportPath } from "../../linearizability/history/run-folder.ts";
+import {
+  SUBJECTS_FILE,
+  type Subject,
+  Subjects,
+} from "../../linearizability/report/replay-subjects.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
+import { readJsonFile } from "../../src/cli/json-files.ts";
+import { Follower, type Told } from "./follower.ts";
+import { processesOf, type RecordedProcess } from "./recordings.ts";
+import { type Divergence, describeDivergence, replay } from "./replay.ts";
+import { linksOf, nameOfStep, storyOf } from "./story.ts";
+
+interface Options {
+  readonly violation: number;
+  readonly inspect?: true;
+  readonly step?: string;
+  readonly forReport?: true;
+}
+
+type Step = Pick<Told, "process" | "step">;
+
+const say = (...lines: readonly string[]) => void process.stdout.write(`${lines.join("\n")}\n`);
+const warn = (line: string) => void process.stderr.write(`${line}\n`);
+
+/** @returns the exit code: 1 if the effects of a run are not the recorded ones */
+export async function replayRuns(given: readonly string[], options: Options): Promise<number> {
+  if (options.step !== undefined && !options.inspect) {
+    throw new UsageError("--step needs --inspect.");
+  }
+
+  const runs = given.length > 0 ? given : newestRuns("runs");
+  if (runs.length === 0) throw new UsageError("There is no run under runs. Try npm run faults.");
+
+  let exitCode = 0;
+  for (const path of runs) exitCode = Math.max(exitCode, await replayRun(path, options));
+  return exitCode;
+}
+
+async function replayRun(path: string, options: Options): Promise<number> {
+  const run = openRun(path);
+  const processes = processesOf(run);
+  const report = reportPath(run.folder!);
+  const isChanged = run.manifest.build !== fingerprintOf(inCheckout("build"));
+  if (options.step !== undefined) return inspect(stepNamed(options.step, processes), isChanged);
+
+  const { subject, startedAt } = subjectIn(report, options.violation);
+  warn(`Replaying the ${processes.length} processes of ${path}.`);
+  const results = processes.map((recorded, at) => {
+    if (process.stderr.isTTY) process.stderr.write(`process ${at + 1} of ${processes.length}\r`);
+    const follower = subject && new Follower(subject, recorded);
+    const watching = follower && { watch: follower.watch };
+    return { ...replay(recorded, { isChanged, cutOff: warn, ...watching }), told: follower?.told };
+  });
+
+  const told = results.flatMap((result) => result.told ?? []).sort((a, b) => a.atMs - b.atMs);
+  const culprit = told.find((step) => step.culprit !== undefined);
+  const divergences = results.flatMap(({ divergence }) => divergence ?? []);
+  const first = least(divergences, ({ recorded }) => recorded.atMs);
+
+  if (options.forReport) {
+    say(JSON.stringify(first === undefined ? await linksOf(told, report) : []));
+    return 0;
+  }
+
+  if (subject) say(`VIOLATION ${subject.title}`, `  ${subject.summary}`, "");
+  const originMs = startedAt ?? Number.parseInt(processes[0]!.file.replace(/^.*\//, ""), 10);
+  if (first !== undefined) {
+    printDivergence(first, { isChanged, originMs, culprit });
+    if (options.inspect) inspect({ process: first.process, step: first.firstStep }, isChanged);
+    return 1;
+  }
+
+  const steps = sum(results, (result) => result.steps).toLocaleString("en");
+  const servers = [...new Set(processes.map(({ server }) => server))].join(", ");
+  say(`All ${steps} recorded steps of the servers ${servers} had identical effects.`);
+  if (isChanged) {
+    say(
+      "The code is not the recorded one, but the change makes no difference in this run, apart " +
+        "from logs and four-letter words, which were not compared.",
+    );
+  }
+
+  if (subject) printStory(subject, told, culprit, originMs);
+  if (startedAt === undefined)
+    say("To follow a violation, run npm run check:linearizability first.");
+  if (!options.inspect) return 0;
+
+  const step = culprit ?? told[0];
+  if (step === undefined) throw new UsageError("No step is marked. Name one with --step.");
+  return inspect(step, isChanged);
+}
+
+/** Without a report, both results are undefined. */
+function subjectIn(report: string, violation: number) {
+  const file = join(report, SUBJECTS_FILE);
+  const { startedAt, violations = [] } = existsSync(file) ? readJsonFile(Subjects, file) : {};
+  if (violation > Math.max(1, violations.length)) {
+    throw new UsageError(
+      `There is no violation ${violation}: the report has ${violations.length}.`,
+    );
+  }
+  return { startedAt, subject: violations[violation - 1] };
+}
+
+function printStory(
+  subject: Subject,
+  told: readonly Told[],
+  culprit: Told | undefined,
+  originMs: number,
+): void {
+  if (told.length === 0) {
+    say("This violation names no request and no txn that a recorded step has handled.");
+    return;
+  }
+
+  say(
+    "Step 2.1.70 would be the 70th input of the first process of server 2. Effects leave when a " +
+      "turn ends.",
+    "One input can have several requests, so some transitions may belong to others.",
+    ...storyOf(subject, told, originMs),
+    "",
+  );
+  if (culprit !== undefined) {
+    say(
+      `Step ${nameOfStep(culprit)} (✗) produced what the checker rejects. The cause may be earlier.`,
+      ...culprit.culprit!.map((line) => `  ${line}`),
+    );
+  }
+  say("To stop a debugger before it, add --inspect. For another step, also add --step NAME.");
+}
+
+function printDivergence(
+  divergence: Divergence,
+  context: { isChanged: boolean; originMs: number; culprit: Told | undefined },
+): void {
+  const { process: recorded, firstStep, recorded: turn } = divergence;
+  const lastStep = firstStep + turn.steps.length - 1;
+  const steps = `${nameOfStep({ process: recorded, step: firstStep })} to ${lastStep}`;
+
+  say(
+    context.isChanged
+      ? "This checkout's code is not the one that was recorded."
+      : "The code is the recorded one, so the server is NOT DETERMINISTIC. That is a bug.",
+    `The first effects that differ are those of the turn with the steps ${steps}.`,
+    "",
+    ...describeDivergence(divergence, context.originMs),
+    "",
+    "Nothing is known beyond this step, because the later inputs were reactions to the recorded " +
+      "effects. Only a new fault run can show whether the violation is gone.",
+  );
+  if (context.culprit !== undefined && context.culprit.atMs < turn.atMs) {
+    say(`The wrong step ${nameOfStep(context.culprit)} comes earlier, and has not changed.`);
+  }
+}
+
+function stepNamed(name: string, processes: readonly RecordedProcess[]): Step {
+  const [, processName, step] = /^(\d+\.\d+)\.([1-9]\d*)$/.exec(name) ?? [];
+  const recorded = processes.find((it) => it.name === processName);
+  if (recorded !== undefined) return { process: recorded, step: Number(step) };
+
+  const names = processes.map((it) => it.name).join(", ");
+  throw new UsageError(`--step takes a process and a number, as in 2.1.70. Processes: ${names}.`);
+}
+
+/** Waits for a debugger, and replays the step's process up to the end of that turn. */
+function inspect(target: Step, isChanged: boolean): number {
+  const name = nameOfStep(target);
+  let isReached = false;
+
+  const { divergence } = replay(target.process, {
+    isChanged,
+    cutOff: warn,
+    pausesAt: target.step,
+
+    // With a debugger attached, the earlier steps would be slow, and would hit its breakpoints.
+    watch: (_turn, firstStep) => (at, run) => {
+      if (firstStep + at === target.step) {
+        isReached = true;
+        say(`\nStopped before step ${name}. Attach a debugger, such as chrome://inspect.`);
+        openInspector(process.debugPort, undefined, true);
+      }
+      run();
+    },
+  });
+
+  if (isReached) return divergence === null ? 0 : 1;
+  throw new UsageError(
+    `Step ${name} is not reached: the ${divergence ? "effects differ" : "recording ends"} earlier.`,
+  );
+}

@@ -1,0 +1,93 @@
+/** Reads the recordings of a fault run (src/host/recording/format.ts). */
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { RECORDINGS } from "../../harness/processes/cluster.ts";
+import { type RunFolder, serverPath } from "../../linearizability/history/run-folder.ts";
+import { UsageError } from "../../src/cli/command-line.ts";
+import {
+  decodeValue,
+  FRAME_HEAD_BYTES,
+  type Header,
+  RECORDING_FORMAT,
+  RECORDING_SUFFIX,
+  type RecordedTurn,
+} from "../../src/host/recording/format.ts";
+
+/** The recording of one process of a server. */
+export interface RecordedProcess {
+  readonly file: string;
+  readonly server: number;
+
+  /** "2.1" is the first process of server 2. Its 70th step is named "2.1.70". */
+  readonly name: string;
+}
+
+/** @throws UsageError if the run has no recordings */
+export function processesOf({ folder, manifest }: RunFolder): RecordedProcess[] {
+  if (folder === null) throw new UsageError("A replay needs the folder of a run, not a history.");
+
+  const processes = manifest.servers.flatMap((server) => {
+    const directory = join(serverPath(folder, server), RECORDINGS);
+    const names = existsSync(directory) ? readdirSync(directory) : [];
+    return names
+      .filter((name) => name.endsWith(RECORDING_SUFFIX))
+      .sort()
+      .map((name, at) => ({ file: join(directory, name), server, name: `${server}.${at + 1}` }));
+  });
+  if (processes.length > 0) return processes;
+
+  throw new UsageError(
+    manifest.promises === "zookeeper"
+      ? `The servers of this run were not Zoetrope's own, but "${manifest.system}". Only servers ` +
+          "that npm run faults starts from a build of Zoetrope can be recorded and replayed."
+      : `${folder} has no recordings. They were removed, or its servers are older than this ` +
+          "command. Repeat the run with npm run faults.",
+  );
+}
+
+/**
+ * @param cutOff is told if the file ends in the middle of a frame
+ * @returns null if the process has not even written its header
+ * @throws UsageError if the file is corrupt, or has another format; so does the iterator
+ */
+export function openRecording(file: string, cutOff: (sentence: string) => void) {
+  const frames = framesOf(file, cutOff);
+  const header = frames.next().value as Header | undefined;
+  if (header === undefined) return null;
+
+  if (header.format !== RECORDING_FORMAT) {
+    throw new UsageError(
+      `${file} has the format "${header.format}", but this build reads "${RECORDING_FORMAT}". ` +
+        "Replay it in the checkout that made it, or repeat the run.",
+    );
+  }
+  return { header, turns: frames as Iterable<RecordedTurn> };
+}
+
+function* framesOf(file: string, cutOff: (sentence: string) => void): Generator<unknown> {
+  const bytes = readFileSync(file);
+  const corrupt = (at: number) =>
+    new UsageError(`${file} is corrupt: the checksum at offset ${at} is wrong. Repeat the run.`);
+
+  let at = 0;
+  while (at + FRAME_HEAD_BYTES <= bytes.length) {
+    if (crc32(bytes.subarray(at, at + 4)) !== bytes.readUInt32BE(at + 4)) throw corrupt(at);
+
+    const end = at + FRAME_HEAD_BYTES + bytes.readUInt32BE(at);
+    if (end > bytes.length) break;
+
+    const value = bytes.subarray(at + FRAME_HEAD_BYTES, end);
+    if (crc32(value) !== bytes.readUInt32BE(at + 8)) throw corrupt(at);
+
+    yield decodeValue(value);
+    at = end;
+  }
+
+  if (at < bytes.length || at === 0) {
+    cutOff(
+      `${file} is truncated at offset ${at}, in the middle of a turn. That is harmless if the ` +
+        "process was killed while it wrote. Otherwise its later steps are missing.",
+    );
+  }
+}
