@@ -176,8 +176,8 @@ export const command = commandLine(
   )
   .option(
     "--seconds <s>",
-    `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at up to ` +
-      `${LATENCY_LOAD.ratePerSecond} requests a second`,
+    `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at ` +
+      `up to ${LATENCY_LOAD.ratePerSecond} requests a second`,
     positive,
   )
   .option("--tls", "connect over TLS, without client certificates")

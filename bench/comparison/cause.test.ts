@@ -20,7 +20,7 @@ function inspected(samples: Record<string, number>, waits: Partial<Waits> = {}, 
       const caller = stack.length === 0 ? null : nodeOf(stack.slice(0, -1));
       const callFrame = placeOf(stack.at(-1) ?? "(root)", line);
       nodes.set(stack.join(), { id: nodes.size, callFrame, children: [] });
-      caller?.children!.push(nodes.size - 1);
+      caller?.children?.push(nodes.size - 1);
     }
     return nodes.get(stack.join())!;
   };

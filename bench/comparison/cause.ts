@@ -88,9 +88,9 @@ function moreDiskTime(sides: Sides<Inspected>): string[] {
 
   const { now, before } = sides;
   return [
-    `They wait more for their disks. Operations per 1,000 requests: ${perThousand(now).toFixed(0)}` +
-      `, before ${perThousand(before).toFixed(0)}. Median time of one: ${duration(micros(now))}, ` +
-      `before ${duration(micros(before))}.`,
+    "They wait more for their disks. Operations per 1,000 requests: " +
+      `${perThousand(now).toFixed(0)}, before ${perThousand(before).toFixed(0)}. ` +
+      `Median time of one: ${duration(micros(now))}, before ${duration(micros(before))}.`,
   ];
 }
 

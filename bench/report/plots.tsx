@@ -173,9 +173,9 @@ export function LatencyByLoad({ scenarios, systems, measurements }: Run) {
       systems={systems}
       title="Latency by offered load"
       note={
-        "Requests arrive independently at a fixed mean rate (open loop), with 90 % reads of 1 KB. " +
-        "A read that waits behind a write of its own session counts as a read. A ring marks " +
-        "overload, where latency grows for as long as the load lasts."
+        "Requests arrive independently at a fixed mean rate (open loop), with 90 % reads of " +
+        "1 KB. A read that waits behind a write of its own session counts as a read. A ring " +
+        "marks overload, where latency grows for as long as the load lasts."
       }
     >
       <div class="columns">{figures}</div>

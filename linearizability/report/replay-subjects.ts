@@ -30,6 +30,9 @@ const Subject = S.Struct({
   /** A watch event that is wrong. */
   event: S.NullOr(S.Struct({ session: S.String, path: S.String, zxid: S.Number })),
 
+  /** Whether an event is missing. The marked request then only shows that it is overdue. */
+  lacksEvent: S.Boolean,
+
   /** A txn that is none of those requests; -1 if there is none. */
   zxid: S.Number,
   crashedServer: S.NullOr(S.Number),
@@ -39,7 +42,7 @@ export type Subject = typeof Subject.Type;
 /** The violations that the report explains, in its order. `startedAt` is in ms since 1970. */
 export const Subjects = S.Struct({ startedAt: S.Number, violations: S.Array(Subject) });
 
-/** A transition that a server has taken for the marked request. `link` is relative to the report. */
+/** A transition that was taken for the marked request. `link` is relative to the report. */
 export interface TransitionLink {
   readonly server: number;
   readonly text: string;
@@ -105,6 +108,7 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
     summary: violation.summary,
     requests,
     event: event ? { session: event.session, path: event.path, zxid: event.zxid } : null,
+    lacksEvent: violation.property === "W4 no lost event",
     zxid: hasWrite ? -1 : violation.zxid,
     crashedServer: violation.crashedServer ?? null,
   };

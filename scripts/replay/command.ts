@@ -16,7 +16,7 @@ import { readJsonFile } from "../../src/cli/json-files.ts";
 import { Follower, type Told } from "./follower.ts";
 import { processesOf, type RecordedProcess } from "./recordings.ts";
 import { type Divergence, describeDivergence, replay } from "./replay.ts";
-import { linksOf, nameOfStep, storyOf } from "./story.ts";
+import { linksOf, markedStep, nameOfStep, storyOf } from "./story.ts";
 
 interface Options {
   readonly violation: number;
@@ -45,6 +45,8 @@ export async function replayRuns(given: readonly string[], options: Options): Pr
 }
 
 async function replayRun(path: string, options: Options): Promise<number> {
+  if (!existsSync(path)) throw new UsageError(`${path} does not exist. Give the folder of a run.`);
+
   const run = openRun(path);
   const processes = processesOf(run);
   const report = reportPath(run.folder!);
@@ -61,7 +63,7 @@ async function replayRun(path: string, options: Options): Promise<number> {
   });
 
   const told = results.flatMap((result) => result.told ?? []).sort((a, b) => a.atMs - b.atMs);
-  const culprit = told.find((step) => step.culprit !== undefined);
+  const culprit = subject && markedStep(subject, told);
   const divergences = results.flatMap(({ divergence }) => divergence ?? []);
   const first = least(divergences, ({ recorded }) => recorded.atMs);
 
@@ -70,10 +72,10 @@ async function replayRun(path: string, options: Options): Promise<number> {
     return 0;
   }
 
-  if (subject) say(`VIOLATION ${subject.title}`, `  ${subject.summary}`, "");
+  if (subject) say(`The recorded violation: ${subject.title}`, `  ${subject.summary}`, "");
   const originMs = startedAt ?? Number.parseInt(processes[0]!.file.replace(/^.*\//, ""), 10);
   if (first !== undefined) {
-    printDivergence(first, { isChanged, originMs, culprit });
+    printDivergence(first, { isChanged, originMs, culprit, told });
     if (options.inspect) inspect({ process: first.process, step: first.firstStep }, isChanged);
     return 1;
   }
@@ -122,28 +124,43 @@ function printStory(
   }
 
   say(
-    "Step 2.1.70 would be the 70th input of the first process of server 2. Effects leave when a " +
-      "turn ends.",
-    "One input can have several requests, so some transitions may belong to others.",
+    "Steps are named SERVER.PROCESS.NUMBER. The last step of a turn sends the effects of all.",
+    "A step can handle several requests, so an input or a transition may belong to another one.",
     ...storyOf(subject, told, originMs),
     "",
   );
-  if (culprit !== undefined) {
+
+  if (culprit === undefined) {
+    say("No step is marked, because the violation is no single response, event or crash.");
+  } else if (culprit.culprit === undefined) {
+    say(`Step ${nameOfStep(culprit)} (✗) applied the change whose event is missing.`);
+  } else {
     say(
-      `Step ${nameOfStep(culprit)} (✗) produced what the checker rejects. The cause may be earlier.`,
-      ...culprit.culprit!.map((line) => `  ${line}`),
+      `Step ${nameOfStep(culprit)} (✗) produced what the checker rejects.`,
+      ...culprit.culprit.map((line) => `  ${line}`),
     );
   }
-  say("To stop a debugger before it, add --inspect. For another step, also add --step NAME.");
+
+  say(
+    "The cause may be in an earlier step, such as the one in which the leader made the txn.",
+    `--inspect stops a debugger before step ${nameOfStep(culprit ?? told[0]!)}. ` +
+      "For another one, add --step NAME.",
+  );
 }
 
 function printDivergence(
   divergence: Divergence,
-  context: { isChanged: boolean; originMs: number; culprit: Told | undefined },
+  context: {
+    isChanged: boolean;
+    originMs: number;
+    culprit: Told | undefined;
+    told: readonly Told[];
+  },
 ): void {
   const { process: recorded, firstStep, recorded: turn } = divergence;
   const lastStep = firstStep + turn.steps.length - 1;
   const steps = `${nameOfStep({ process: recorded, step: firstStep })} to ${lastStep}`;
+  const concerns = context.told.some((it) => it.process === recorded && it.step >= firstStep);
 
   say(
     context.isChanged
@@ -153,7 +170,8 @@ function printDivergence(
     "",
     ...describeDivergence(divergence, context.originMs),
     "",
-    "Nothing is known beyond this step, because the later inputs were reactions to the recorded " +
+    ...(concerns ? ["This turn handles a request or the txn of the violation."] : []),
+    "Nothing is known beyond this turn, because the later inputs were reactions to the recorded " +
       "effects. Only a new fault run can show whether the violation is gone.",
   );
   if (context.culprit !== undefined && context.culprit.atMs < turn.atMs) {
@@ -167,7 +185,10 @@ function stepNamed(name: string, processes: readonly RecordedProcess[]): Step {
   if (recorded !== undefined) return { process: recorded, step: Number(step) };
 
   const names = processes.map((it) => it.name).join(", ");
-  throw new UsageError(`--step takes a process and a number, as in 2.1.70. Processes: ${names}.`);
+  throw new UsageError(
+    `There is no step ${name}. A name is a process and a number, such as 2.1.70. ` +
+      `The processes are ${names}.`,
+  );
 }
 
 /** Waits for a debugger, and replays the step's process up to the end of that turn. */
@@ -175,7 +196,7 @@ function inspect(target: Step, isChanged: boolean): number {
   const name = nameOfStep(target);
   let isReached = false;
 
-  const { divergence } = replay(target.process, {
+  const { steps, divergence } = replay(target.process, {
     isChanged,
     cutOff: warn,
     pausesAt: target.step,
@@ -193,6 +214,7 @@ function inspect(target: Step, isChanged: boolean): number {
 
   if (isReached) return divergence === null ? 0 : 1;
   throw new UsageError(
-    `Step ${name} is not reached: the ${divergence ? "effects differ" : "recording ends"} earlier.`,
+    `Step ${name} is not reached: the ${divergence ? "effects differ" : "recording ends"} ` +
+      `after step ${steps}.`,
   );
 }

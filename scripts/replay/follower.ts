@@ -6,6 +6,7 @@ import { epochOf, formatSessionId, type SessionId, type Zxid } from "../../spec/
 import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import type { RecordedInput, RecordedTurn } from "../../src/host/recording/format.ts";
+import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
 import { Requests } from "../../src/server/requests/requests.ts";
 import type { RecordedProcess } from "./recordings.ts";
 import { causeOf, type RunStep } from "./replay.ts";
@@ -42,11 +43,11 @@ interface Content {
 const PEER_AT_END = /(socket \d+|\d+\.\d+\.\d+\.\d+)$/;
 
 /** Is told of each response at the moment when the server produces it. */
-let onReply: ((session: SessionId, xid: number) => void) | null = null;
+let onReply: ((connection: ClientConnection, xid: number) => void) | null = null;
 
 const { replied } = Requests.prototype;
 Requests.prototype.replied = function (...args) {
-  onReply?.(args[0].sessionId, args[2]);
+  onReply?.(args[0], args[2]);
   replied.apply(this, args);
 };
 
@@ -117,10 +118,14 @@ export class Follower {
   };
 
   #run(step: Told, run: () => void): void {
-    onReply = (session, xid) => {
-      const request = this.#request(session, xid);
+    const marked = this.#subject.requests.find(({ isMarked }) => isMarked);
+
+    onReply = ({ sessionId, socket }, xid) => {
+      // A response that overtakes that to the marked request is what is wrong with it.
+      const overtakes = socket === this.#waiting && xid > marked!.xid;
+      const request = overtakes ? marked : this.#request(sessionId, xid);
       if (request !== undefined) step.topics.add(request);
-      if (request?.isMarked) step.culprit = callStack();
+      if (request?.isMarked) step.culprit ??= callStack();
     };
     try {
       collectTransitions(step.taken, run);
@@ -129,7 +134,6 @@ export class Follower {
     }
 
     // What becomes of a waiting request is decided when its server's role changes.
-    const marked = this.#subject.requests.find(({ isMarked }) => isMarked);
     const changesRole = step.taken.some((it) => it.chart === "peer" && "key" in it);
     if (marked !== undefined && this.#waiting !== null && changesRole) step.topics.add(marked);
   }
@@ -217,7 +221,11 @@ export class Follower {
     if (xid !== undefined) {
       const request = this.#request(session, xid);
       if (request?.isMarked) this.#waiting = kind.startsWith("receives") ? socket : null;
-      return request === undefined ? [] : [request];
+      if (request !== undefined) return [request];
+
+      const marked = this.#subject.requests.find(({ isMarked }) => isMarked);
+      const overtakes = socket === this.#waiting && kind.startsWith("sends") && xid > marked!.xid;
+      return overtakes ? [marked!] : [];
     }
 
     if (kind === "sends a watch event") {

@@ -98,7 +98,7 @@ test.for([
 
   const { exitCode, stdout } = await replayCommand(copy);
   expect(stdout).toContain(verdict);
-  expect(stdout).toMatch(/DIFFERENCE: writes log\.\*.*Nothing is known beyond this step/s);
+  expect(stdout).toMatch(/DIFFERENCE: writes log\.\*.*Nothing is known beyond this turn/s);
   expect(exitCode).toBe(1);
 });
 
@@ -146,7 +146,15 @@ test("a write is followed through all servers, and its transitions are linked", 
   );
   const session = operations.sessions.text(operations.sessions.ids[operations.session[write]!]!);
   const requests = [{ session, xid: operations.xid[write], isMarked: true, text: "a write" }];
-  const subject = { title: "", summary: "", requests, event: null, zxid: -1, crashedServer: null };
+  const subject = {
+    title: "",
+    summary: "",
+    requests,
+    event: null,
+    lacksEvent: false,
+    zxid: -1,
+    crashedServer: null,
+  };
   mkdirSync(join(copy, "report"));
   writeFileSync(
     join(copy, "report", SUBJECTS_FILE),
@@ -171,7 +179,7 @@ test("a server is replayed with its own scheme of logins, monitors and the Admin
   const provider = join(folder, "provider.cjs");
   writeFileSync(
     provider,
-    'module.exports = { scheme: "own", authenticate: () => [`${Math.random()}`] };',
+    'module.exports = { scheme: "own", authenticate: () => [String(Math.random())] };',
   );
   const directory = join(folder, "standalone");
   const [adminPort] = await freePorts(1);

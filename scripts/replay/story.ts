@@ -30,8 +30,26 @@ function transitionsOf({ taken }: Told) {
   }));
 }
 
+/** The step to look at first; undefined if the violation has none. `told` is in order of time. */
+export function markedStep({ lacksEvent }: Subject, told: readonly Told[]): Told | undefined {
+  const response = told.find(({ culprit }) => culprit !== undefined);
+  if (!lacksEvent || response === undefined) return response;
+
+  // The event was due when the server of that response applied the change.
+  const applied = told.findLast(
+    ({ process, step, topics, taken }) =>
+      process === response.process &&
+      step <= response.step &&
+      [...topics].some((topic) => topic === "other" || !topic.isMarked) &&
+      taken.some((it) => "event" in it && it.event === "TXN_APPLIED"),
+  );
+  return applied ?? response;
+}
+
 /** @param told in the order of time */
 export function storyOf(subject: Subject, told: readonly Told[], originMs: number): string[] {
+  const marked = markedStep(subject, told);
+
   const tell = (step: Told): string[] => {
     const seconds = ((step.atMs - originMs) / 1000).toFixed(4);
     const inputs = step.input.map((deed) => describeDeed(deed, MAX_LINE_LENGTH));
@@ -43,7 +61,7 @@ export function storyOf(subject: Subject, told: readonly Told[], originMs: numbe
 
     const [first = "the turn ends", ...more] = inputs;
     return [
-      `${step.culprit ? "✗" : " "} ${seconds} s  step ${nameOfStep(step)}: ${first}`,
+      `${step === marked ? "✗" : " "} ${seconds} s  step ${nameOfStep(step)}: ${first}`,
       ...[...more, ...transitions, ...effects].map((line) => `      ${line}`),
     ];
   };

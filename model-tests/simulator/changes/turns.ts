@@ -1,4 +1,4 @@
-/** What a server does in each turn of its event loop, in a form that two runs can be compared in. */
+/** What a server does in each turn of its event loop, in a form for comparing two runs. */
 import type { LogMessage } from "../../../src/common/io/environment.ts";
 import type { Effect, Input } from "../../../src/common/io/inputs-and-effects.ts";
 
