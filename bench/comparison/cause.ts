@@ -42,7 +42,7 @@ export function causeOf(figure: string, measured: CpuTime | null, sides: Sides<I
   if (hasGrown && Math.max(ofFunctions, flames.delta) < cpuGrowth / 3) {
     findings.push("Most of the new CPU time seems to be in other threads, which are not profiled.");
   }
-  if (ofFunctions > 2 * cpuGrowth) {
+  if (Math.min(ofFunctions, flames.delta) > 2 * cpuGrowth) {
     findings.push(
       "The functions below take longer than the CPU time explains, so one of them may block the " +
         "event loop, for example in a synchronous system call.",

@@ -2,6 +2,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { SourceMap, type SourceMapping } from "node:module";
+import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 
 /** A place in the running code. Lines and columns count from 0. */
@@ -52,9 +53,9 @@ function sourceMapOf(url: string): SourceMap | null {
   return sourceMaps.get(url)!;
 }
 
-/** Identifies a function in two revisions, in which its line may differ. */
+/** Identifies a function in two revisions, in which its line and its folder may differ. */
 export function keyOf({ name, file }: Frame): string {
-  return `${name} ${file}`;
+  return `${name} ${basename(file)}`;
 }
 
 /** Such as `answer (src/server/requests/read/reads.ts:88)`. */
