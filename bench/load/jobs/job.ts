@@ -85,7 +85,7 @@ export interface TurnsLoad
 }
 
 /** A share of the sessions of a `TurnsJob`, in a process of its own. Each run is one turn. */
-export interface ShareJob {
+interface ShareJob {
   readonly kind: "share";
   readonly groups: readonly SessionGroup[];
 }
