@@ -39,6 +39,21 @@ const ODDITIES = [
   "requires a policy and has one",
   "requires a policy and inhibits anyPolicy",
   "has anyPolicy",
+  "requires a policy and maps it to another",
+  "has a critical policy with a qualifier",
+  "has a critical CRL distribution point",
+  "has an extension twice",
+  "has a malformed extended key usage",
+  "has malformed alternative names",
+  "has a wrong key id of its issuer",
+  "has version 1 and extensions",
+  "has version 4",
+  "has an empty subject",
+  "has the key of its issuer",
+  "has only a common name",
+  "has only an address as its common name",
+  "permits only other addresses",
+  "excludes the peer's common name",
 ] as const;
 export type Oddity = (typeof ODDITIES)[number];
 
@@ -104,10 +119,9 @@ export function buildChain(chosen: ChainCase): Chain {
     const oddities = chosen.oddities.filter(([at]) => at === depth).map(([, oddity]) => oddity);
     const issuer = subjects[0];
     const ownName = depth === 0 ? "peer" : `authority ${depth}`;
-    const subject = {
-      name: oddities.includes("has the name of its issuer") ? (issuer?.name ?? ownName) : ownName,
-      ...keysOf(weakKeyType(oddities) ?? keyType, ownName),
-    };
+    const keyOwner = oddities.includes("has the key of its issuer") ? issuer : undefined;
+    const { publicKey, privateKey } = keyOwner ?? keysOf(weakKeyType(oddities) ?? keyType, ownName);
+    const subject = { publicKey, privateKey, ...namesFor(ownName, issuer, oddities) };
 
     subjects.unshift(subject);
     certificates.unshift(issue(subject, issuer ?? subject, depth > 0, hasKeyIds, oddities));
@@ -134,6 +148,22 @@ export function buildChain(chosen: ChainCase): Chain {
   return { key: subjects[0]!.privateKey, presented, trusted };
 }
 
+function namesFor(
+  name: string,
+  issuer: Subject | undefined,
+  oddities: readonly Oddity[],
+): Pick<Subject, "name" | "alternatives"> {
+  const is = (oddity: Oddity) => oddities.includes(oddity);
+
+  if (is("has the name of its issuer")) return { name: issuer?.name ?? name };
+  if (is("has an empty subject") && name === "peer") return { name: null };
+  if (is("has only a common name")) return { name, alternatives: [] };
+  if (is("has only an address as its common name") && name === "peer") {
+    return { name: "127.0.0.1", alternatives: [] };
+  }
+  return { name };
+}
+
 /** Two trusted authorities that have signed each other, and a peer that only names one of them. */
 export function forgeryUnderCrossSigning(): Chain {
   const named = (name: string): Subject => ({ name, ...keysOf("ec", name) });
@@ -148,7 +178,10 @@ export function forgeryUnderCrossSigning(): Chain {
   };
 }
 
-/** The names in a certificate. An alternative name is `DNS:…`, `URI:…`, or `IP:` and hex digits. */
+/**
+ * The names in a certificate. An alternative name is `DNS:…`, `URI:…`, `IP:` and hex digits, or
+ * `NULL:`, which is malformed.
+ */
 export interface Names {
   readonly commonNames: readonly string[];
   readonly alternatives: readonly string[];
@@ -158,6 +191,7 @@ export interface Names {
 export function certificateFor({ commonNames, alternatives }: Names): X509Certificate {
   const encode = (name: string): Buffer => {
     const value = name.slice(name.indexOf(":") + 1);
+    if (name.startsWith("NULL:")) return NULL;
     if (name.startsWith("IP:")) return writeDer(0x87, Buffer.from(value, "hex"));
     return writeDer(name.startsWith("DNS:") ? 0x82 : 0x86, Buffer.from(value));
   };
@@ -176,8 +210,8 @@ interface Keys {
 }
 
 interface Subject extends Keys {
-  /** One common name, or any number of them. */
-  readonly name: string | readonly string[];
+  /** One common name, or any number of them. Null is an empty subject. */
+  readonly name: string | readonly string[] | null;
   /** Encoded alternative names. Default: `peer.test`. */
   readonly alternatives?: readonly Buffer[];
 }
@@ -211,6 +245,7 @@ const bitString = (bytes: Buffer) => writeDer(0x03, Buffer.from([0]), bytes);
 const flags = (bits: number) => bitString(Buffer.from([bits]));
 const TRUE = writeDer(0x01, Buffer.from([0xff]));
 const NULL = writeDer(0x05);
+const CRL_DISTRIBUTION_POINTS = "2.5.29.31";
 
 function oid(text: string): Buffer {
   const [first, second, ...rest] = text.split(".").map(Number);
@@ -224,8 +259,13 @@ function oid(text: string): Buffer {
 }
 
 function distinguishedName(commonNames: Subject["name"]): Buffer {
-  const part = (type: string, value: string) =>
-    writeDer(DerTag.set, sequence(oid(type), writeDer(DerTag.utf8String, Buffer.from(value))));
+  if (commonNames === null) return sequence();
+
+  // "a+b" is one part with two values.
+  const attribute = (type: string, value: string) =>
+    sequence(oid(type), writeDer(DerTag.utf8String, Buffer.from(value)));
+  const part = (type: string, values: string) =>
+    writeDer(DerTag.set, ...values.split("+").map((value) => attribute(type, value)));
   const organization = part("2.5.4.10", "test");
   return sequence(organization, ...[commonNames].flat().map((name) => part("2.5.4.3", name)));
 }
@@ -262,9 +302,10 @@ function issue(
 
   const extensions = extensionsFor(subject, isAuthority, oddities);
   if (hasKeyIds) {
+    const named = is("has a wrong key id of its issuer") ? keysOf("ec", "stranger") : issuer;
     extensions.push(
       extension("2.5.29.14", writeDer(DerTag.octetString, keyIdOf(subject))),
-      extension("2.5.29.35", sequence(writeDer(0x80, keyIdOf(issuer)))),
+      extension("2.5.29.35", sequence(writeDer(0x80, keyIdOf(named)))),
     );
   }
 
@@ -276,10 +317,13 @@ function issue(
     distinguishedName(subject.name),
     encoded(subject.publicKey),
   ];
-  const version3 = writeDer(DerTag.context0, integer(2));
+
+  // Version 1 is the default, and the others are counted from 0.
+  const versionNumber = writeDer(DerTag.context0, integer(is("has version 4") ? 3 : 2));
+  const version = is("has version 1 and extensions") ? [] : [versionNumber];
   const body = is("has version 1")
     ? sequence(...fields)
-    : sequence(version3, ...fields, writeDer(0xa3, sequence(...extensions)));
+    : sequence(...version, ...fields, writeDer(0xa3, sequence(...extensions)));
 
   const isEdwards = signer.privateKey.asymmetricKeyType === "ed25519";
   const signature = sign(isEdwards ? null : hash, body, signer.privateKey);
@@ -297,7 +341,10 @@ function extensionsFor(
 ): Buffer[] {
   const is = (oddity: Oddity) => oddities.includes(oddity);
   const dnsName = (name: string) => writeDer(0x82, Buffer.from(name));
-  const permits = (name: string) => sequence(writeDer(DerTag.context0, sequence(dnsName(name))));
+  const permits = (name: Buffer) => sequence(writeDer(DerTag.context0, sequence(name)));
+  const otherNetwork = writeDer(0x87, Buffer.from([10, 0, 0, 0, 255, 0, 0, 0]));
+  const url = Buffer.from("http://a.test/");
+  const qualifier = sequence(oid("1.3.6.1.5.5.7.2.1"), writeDer(0x16, url));
 
   // A later entry replaces an earlier one of the same extension.
   const values = new Map<string, Buffer>();
@@ -317,14 +364,32 @@ function extensionsFor(
     "may only encrypt": [Extension.keyUsage, flags(KeyUsage.keyEncipherment)],
     "may only agree on keys": [Extension.keyUsage, flags(0x08)],
     "has the Netscape type of a server": [Extension.netscapeType, flags(0x40)],
-    "permits only other names": [Extension.nameConstraints, permits("other.test")],
-    "permits the peer's name": [Extension.nameConstraints, permits("peer.test")],
+    "permits only other names": [Extension.nameConstraints, permits(dnsName("other.test"))],
+    "permits the peer's name": [Extension.nameConstraints, permits(dnsName("peer.test"))],
+    "permits only other addresses": [Extension.nameConstraints, permits(otherNetwork)],
+    "excludes the peer's common name": [
+      Extension.nameConstraints,
+      sequence(writeDer(0xa1, sequence(dnsName("peer")))),
+    ],
+    "has a malformed extended key usage": [Extension.extendedKeyUsage, NULL],
+    "has malformed alternative names": [Extension.alternativeNames, sequence(NULL)],
+    "has a critical policy with a qualifier": [
+      Extension.policies,
+      sequence(sequence(oid("1.2.3.5"), sequence(qualifier))),
+    ],
+    "has a critical CRL distribution point": [
+      CRL_DISTRIBUTION_POINTS,
+      sequence(sequence(writeDer(0xa0, writeDer(0xa0, writeDer(0x86, url))))),
+    ],
     "has anyPolicy": [Extension.policies, sequence(sequence(oid("2.5.29.32.0")))],
     "requires a policy": [Extension.policyConstraints, sequence(writeDer(0x80, Buffer.from([0])))],
   };
   const inhibitsAny = is("requires a policy and inhibits anyPolicy");
   if (inhibitsAny) values.set(Extension.inhibitAnyPolicy, integer(0));
-  if (inhibitsAny || is("requires a policy and has one")) {
+  const maps = is("requires a policy and maps it to another");
+  if (maps)
+    values.set(Extension.policyMappings, sequence(sequence(oid("1.2.3.5"), oid("1.2.3.6"))));
+  if (inhibitsAny || maps || is("requires a policy and has one")) {
     values.set(...byOddity["requires a policy"]!);
     values.set(Extension.policies, sequence(sequence(oid("1.2.3.5"))));
   }
@@ -333,10 +398,13 @@ function extensionsFor(
     if (entry !== undefined) values.set(...entry);
   }
 
-  // Java ignores inhibitAnyPolicy unless it is critical.
-  const extensions = [...values].map(([id, value]) =>
-    extension(id, value, id === Extension.inhibitAnyPolicy),
-  );
+  // Java ignores inhibitAnyPolicy and malformed extensions unless they are critical.
+  const critical: string[] = [Extension.inhibitAnyPolicy, CRL_DISTRIBUTION_POINTS];
+  if (is("has a critical policy with a qualifier")) critical.push(Extension.policies);
+  if (is("has a malformed extended key usage")) critical.push(Extension.extendedKeyUsage);
+
+  const extensions = [...values].map(([id, value]) => extension(id, value, critical.includes(id)));
+  if (is("has an extension twice")) extensions.push(...extensions.slice(-1));
   if (is("has an unknown critical extension")) extensions.push(extension("1.2.3.4", NULL, true));
   return extensions;
 }

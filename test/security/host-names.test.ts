@@ -9,21 +9,13 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 import { apacheClassPath, javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { hostMismatch } from "../../src/host/tls/host-names.ts";
-import { certificateFor } from "./generated-chains.ts";
+import { certificateFor, type Names } from "./generated-chains.ts";
 
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 const CASES = 3000;
 
 const HOSTS = ["zk1", "ZK1.a.test", "zk1.a.test.", "zk1.b.a.test", "a.test", "10.0.0.1", "fd00::1"];
-const PATTERNS = [
-  "*",
-  "*.test",
-  "*.a.test",
-  "zk*.a.test",
-
-  "zk1.*.test",
-  "*.*.test",
-];
+const PATTERNS = ["*", "*.test", "*.a.test", "zk*.a.test", "zk1.*.test", "*.*.test"];
 const ADDRESSES = ["0a000001", "0a000002", "fd000000000000000000000000000001"];
 /** A name that tries to look like two entries of Node's list. */
 const INJECTION = "x, DNS:zk1";
@@ -41,6 +33,14 @@ const nameCases = fc.record({
   host: fc.constantFrom(...HOSTS),
   commonNames: fc.array(fc.oneof(name, name, name, fc.constant(OVERLAPPING)), { maxLength: 2 }),
   alternatives: fc.array(alternative, { maxLength: 2 }),
+});
+
+test.for<[string, Names]>([
+  ["alternative names that cannot be parsed", { commonNames: ["zk1"], alternatives: ["NULL:"] }],
+  ["a URI without a scheme", { commonNames: [], alternatives: ["DNS:zk1", "URI:no scheme"] }],
+  ["two common names in one part of the subject", { commonNames: ["aaa+zk1"], alternatives: [] }],
+])("a certificate with %s matches no host", ([, names]) => {
+  expect(hostMismatch(certificateFor(names).toLegacyObject(), ["zk1"])).toBeInstanceOf(Error);
 });
 
 const isPossible = javaCompiler && apacheClassPath !== null;

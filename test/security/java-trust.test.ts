@@ -58,8 +58,15 @@ const DOCUMENTED: Partial<Record<Oddity, RegExp>> = {
   "is only for servers": /extended key usage lacks clientAuth/,
   "is only for clients": /extended key usage lacks serverAuth/,
   "has an unknown critical extension": /has the extension 1.2.3.4/,
-  "permits only other names": /has the extension 2.5.29.30/,
-  "permits the peer's name": /has the extension 2.5.29.30/,
+  "has a critical CRL distribution point": /has the extension 2.5.29.31/,
+  "permits only other names": /has name constraints/,
+  "permits the peer's name": /has name constraints/,
+  "permits only other addresses": /has name constraints/,
+  "excludes the peer's common name": /has name constraints/,
+  "requires a policy and maps it to another": /requires a certificate policy/,
+  "has a critical policy with a qualifier": /make certificatePolicies non-critical/,
+  "has a wrong key id of its issuer": /key identifier/,
+  "has malformed alternative names": /malformed|may not sign certificates/,
 };
 
 const directory = mkdtempSync(join(tmpdir(), "zoetrope-java-trust-"));
@@ -67,14 +74,27 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 const keyOf = ({ key }: Chain) => key.export({ type: "pkcs8", format: "pem" }).toString();
 
+const underIssuer = (ofIssuer: Oddity, ofPeer: Oddity): ChainCase => ({
+  ...CORRECT,
+  oddities: [
+    [1, ofIssuer],
+    [0, ofPeer],
+  ],
+});
+
 /** Combinations that are rare among the generated cases, and that were once accepted. */
 const ATTACKS: readonly ChainCase[] = [
   { ...CORRECT, oddities: [[1, "requires a policy and has one"]], hasDecoy: true },
+  underIssuer("requires a policy and inhibits anyPolicy", "has anyPolicy"),
+  underIssuer("requires a policy and maps it to another", "requires a policy and has one"),
+  underIssuer("permits only other names", "has only a common name"),
+  underIssuer("excludes the peer's common name", "has only a common name"),
+  underIssuer("permits only other addresses", "has only an address as its common name"),
   {
     ...CORRECT,
     oddities: [
-      [1, "requires a policy and inhibits anyPolicy"],
-      [0, "has anyPolicy"],
+      [1, "has version 1"],
+      [1, "has the key of its issuer"],
     ],
   },
 ];
@@ -87,6 +107,21 @@ const settings = {
   hostnameVerification: false,
 };
 writeFileSync(settings.keyStoreLocation, keyOf(own) + own.presented.join(""));
+
+/** Java cannot even parse a certificate with one of these oddities. */
+const UNREADABLE: readonly Oddity[] = [
+  "has version 1 and extensions",
+  "has version 4",
+  "has an extension twice",
+  "has an empty subject",
+  "has a malformed extended key usage",
+];
+
+/** Java cannot load a trust store with an unreadable certificate, so it gives no verdict. */
+function hasReadableAnchor({ oddities, trustedDepth }: ChainCase): boolean {
+  const isTrusted = (depth: number) => trustedDepth !== null && depth >= trustedDepth;
+  return !oddities.some(([depth, oddity]) => isTrusted(depth) && UNREADABLE.includes(oddity));
+}
 
 async function javaVerdicts(cases: readonly ChainCase[], chains: readonly Chain[]) {
   const list = (certificates: readonly X509Certificate[]) =>
@@ -176,7 +211,7 @@ test.skipIf(!javaCompiler)(
     // TLS 1.3 cannot sign with a key of 512 bits, so such a peer completes no handshake.
     const canSign = ({ oddities }: ChainCase) =>
       !oddities.some(([depth, oddity]) => depth === 0 && oddity === "has an RSA key of 512 bits");
-    const cases = fc.sample(chainCases.filter(canSign), {
+    const cases = fc.sample(chainCases.filter(canSign).filter(hasReadableAnchor), {
       seed: SEED,
       numRuns: CASES,
       unbiased: true,

@@ -39,9 +39,7 @@ const STRONG_SIGNATURE =
 const RSASSA_PSS = "1.2.840.113549.1.1.10";
 const STRONG_HASH = /^2\.16\.840\.1\.101\.3\.4\.2\.[123]$/;
 
-const ANY_POLICY = "2.5.29.32.0";
-/** The DER tag of `requireExplicitPolicy` in the extension policyConstraints. */
-const REQUIRES_POLICY_TAG = 0x80;
+const MALFORMED = "it has a malformed extension, or its key identifier is not that of its issuer";
 
 const MIN_KEY_BITS = 2048;
 const CURVES = ["prime256v1", "secp384r1", "secp521r1"];
@@ -74,51 +72,34 @@ export function pathRefusal(
 
     // As in Java, the dates and the signature of a trusted authority do not matter.
     const refusals = anchors.map((anchor) => usageRefusal(anchor, depth + 1, peer));
-    return refusals.includes(null) ? null : ofAuthority(anchors[0]!, refusals[0]!);
+    if (!refusals.includes(null)) return ofAuthority(anchors[0]!, refusals[0]!);
+
+    // Node treats an extension that it cannot parse as absent, so the checks above would pass it.
+    // `checkIssued` fails for such a certificate.
+    const usable = anchors.filter((_, at) => refusals[at] === null);
+    const issuersOf = (at: number) => (at === depth ? usable : [chain[at + 1]!]);
+    const malformed = chain
+      .slice(0, depth + 1)
+      .find((one, at) => !issuersOf(at).some((issuer) => one.checkIssued(issuer)));
+
+    if (malformed === undefined) return null;
+    return malformed === chain[0] ? MALFORMED : ofAuthority(malformed, MALFORMED);
   }
 
   return unknownIssuer;
 }
 
 /**
- * If a certificate of the chain requires an explicit policy, all must have one policy in common.
- * Java checks that, and OpenSSL does not. Policy mappings are not followed.
- * @throws DerError if an extension is malformed
+ * The certificates of a chain that are below the trusted authority. Null if one of them was not
+ * signed by the next: a peer could hide a constraint behind a forged issuer that OpenSSL skipped.
  */
-export function policyRefusal(
+export function signedPath(
   chain: readonly X509Certificate[],
   trusted: readonly X509Certificate[],
-): string | null {
-  // A peer could hide a constraint behind a forged issuer that OpenSSL has passed over.
+): Buffer[] | null {
   const last = chain.findIndex((one) => trusted.some((anchor) => hasSigned(anchor, one)));
   const isUnbroken = chain.slice(0, last).every((one, at) => one.verify(chain[at + 1]!.publicKey));
-  if (last < 0 || !isUnbroken)
-    return "it was presented with a CA that does not belong to its chain";
-
-  // The policies of the trusted authority itself do not count.
-  const path = chain.slice(0, last + 1).map(({ raw }) => extensionsOf(raw));
-  const listsOf = (oid: string) =>
-    path.map((extensions) => {
-      const value = extensions.get(oid)?.value;
-      return value === undefined ? [] : derChildren(readDer(value));
-    });
-
-  const constraints = listsOf(Extension.policyConstraints).flat();
-  if (!constraints.some(({ tag }) => tag === REQUIRES_POLICY_TAG)) return null;
-
-  const policies = listsOf(Extension.policies).map((list) =>
-    list.map((policy) => oidText(derChild(policy, 0))),
-  );
-
-  // inhibitAnyPolicy concerns the certificates below the one that has it.
-  const allowsAny = (depth: number) =>
-    policies[depth]!.includes(ANY_POLICY) &&
-    !path.slice(depth + 1).some((extensions) => extensions.has(Extension.inhibitAnyPolicy));
-  const isCommon = (oid: string) =>
-    policies.every((list, depth) => allowsAny(depth) || (oid !== ANY_POLICY && list.includes(oid)));
-  return policies.flat().some(isCommon)
-    ? null
-    : "its chain requires a certificate policy, but no policy is in all of its certificates";
+  return last >= 0 && isUnbroken ? chain.slice(0, last + 1).map(({ raw }) => raw) : null;
 }
 
 function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boolean {
@@ -136,9 +117,12 @@ function usageRefusal(certificate: X509Certificate, depth: number, peer: TlsRole
   const { raw } = certificate;
   const extensions = extensionsOf(raw);
 
+  if (extensions.has(Extension.nameConstraints)) {
+    return "it has name constraints, and the chain violates them or has another fault";
+  }
   for (const [oid, { isCritical }] of extensions) {
-    if (oid === Extension.nameConstraints || (isCritical && !UNDERSTOOD.includes(oid))) {
-      return `it has the extension ${oid}, which it violates or which cannot be checked here`;
+    if (isCritical && !UNDERSTOOD.includes(oid)) {
+      return `it has the extension ${oid}, which is critical and unknown`;
     }
   }
 

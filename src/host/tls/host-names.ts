@@ -5,20 +5,36 @@
 import { isIP, SocketAddress } from "node:net";
 import type { PeerCertificate } from "node:tls";
 import { addressesOfServer } from "../net/name-cache.ts";
+import { commonNamesOf } from "./x509.ts";
 
 /**
  * Checks that a certificate is valid for one of these host names or addresses.
- * @returns an error with the reason if it is not, like Node's `checkServerIdentity`
+ * @returns an error with the reason if it is not, like Node's `checkServerIdentity`. It never
+ *   throws, because a peer's certificate must not be able to stop the server.
  */
 export function hostMismatch(
   certificate: PeerCertificate,
   hosts: readonly string[],
 ): Error | undefined {
+  if (hasMalformedNames(certificate)) return new Error("its subjectAltName is malformed");
+
   const asked = hosts.filter((host) => host !== "").map(withoutMapping);
-  if (asked.some((host) => isMadeFor(certificate, host))) return undefined;
+  try {
+    if (asked.some((host) => isMadeFor(certificate, host))) return undefined;
+  } catch (cause) {
+    // OpenSSL also accepts some encodings that are not DER.
+    return new Error("its subject is malformed", { cause });
+  }
 
   const names = certificate.subjectaltname ?? `CN=${certificate.subject?.CN}`;
   return new Error(`it was made for ${names}, not for ${asked.join(" or ")}`);
+}
+
+/** Node has no text for names that it cannot parse. Java also requires a scheme in a URI. */
+function hasMalformedNames(certificate: PeerCertificate): boolean {
+  if (certificate.subjectaltname === undefined) return false;
+  if (!certificate.subjectaltname) return true;
+  return alternativeNames(certificate, "URI:").some((uri) => !/^"?[a-z][a-z\d+.-]*:/i.test(uri));
 }
 
 /**
@@ -32,8 +48,8 @@ function isMadeFor(certificate: PeerCertificate, host: string): boolean {
   // The common name counts only if there are no alternative names (RFC 2818), and of several only
   // the last, which is the most specific.
   if (names.length === 0 && addresses.length === 0) {
-    const commonName = [certificate.subject?.CN ?? []].flat().at(-1);
-    return commonName !== undefined && matchesName(commonName, host);
+    const commonName = commonNamesOf(certificate.raw).at(-1) ?? null;
+    return commonName !== null && matchesName(commonName, host);
   }
 
   return isIP(host) === 0

@@ -8,7 +8,8 @@
 import type { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, SecureContextOptions, TLSSocket } from "node:tls";
 import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
-import { pathRefusal, policyRefusal } from "./certificate-path.ts";
+import { pathRefusal, signedPath } from "./certificate-path.ts";
+import { stricterRefusal } from "./stricter-rules.ts";
 import {
   dateRefusal,
   Extension,
@@ -59,24 +60,29 @@ export function certificateRefusal(
     const trusted = parsedTrustStore(ca as readonly string[]);
     const isTrusted = (der: Buffer | undefined) => trusted.some(({ raw }) => der?.equals(raw));
 
-    // The usual case parses nothing more: OpenSSL is content, and Java would ask for no more.
+    // The usual case verifies no signature again: OpenSSL is content, and the issuer is trusted.
     const usageRefusal = keyUsageRefusal(socket, own, peer);
-    const isSimple = isTrusted(presented[1]) && !extensionsOf(own).has(Extension.policyConstraints);
-    if (error === null && usageRefusal === null && isSimple) return null;
+    const isSimple = error === null && isTrusted(presented[1]);
+    if (isSimple && usageRefusal === null && stricterRefusal([own]) === null) return null;
 
     // Java trusts a certificate that is itself in the trust store.
     const chain = presented.map(parseCertificate);
     const refusal = isTrusted(own)
       ? dateRefusal(chain[0]!)
       : ((error && pathRefusal(chain, trusted, peer, inWords(error))) ??
-        policyRefusal(chain, trusted) ??
+        signedPathRefusal(signedPath(chain, trusted)) ??
         usageRefusal);
 
     // Only OpenSSL checks revocation lists, so with them its refusal is final.
     return crl === undefined ? refusal : (refusal ?? (error && inWords(error)));
   } catch {
-    return error ?? "it is malformed";
+    return `it or a CA in its chain is malformed${error === null ? "" : ` (${error})`}`;
   }
+}
+
+function signedPathRefusal(path: readonly Buffer[] | null): string | null {
+  if (path === null) return "it was presented with a CA that does not belong to its chain";
+  return stricterRefusal(path);
 }
 
 /** Why OpenSSL may find that a signature does not fit. */
@@ -85,7 +91,11 @@ export const WRONG_ISSUER =
   "this name, issue certificates with key identifiers";
 
 function inWords(error: string): string {
-  return error === "CERT_SIGNATURE_FAILURE" ? WRONG_ISSUER : error;
+  if (error === "CERT_SIGNATURE_FAILURE") return WRONG_ISSUER;
+  return /^UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)|^UNSPECIFIED$/.test(error)
+    ? `no chain leads from it to the trust store: a CA is missing or malformed, or a key ` +
+        `identifier is wrong (${error})`
+    : error;
 }
 
 const parsedTrustStores = new WeakMap<readonly string[], readonly X509Certificate[]>();

@@ -451,6 +451,9 @@ function explained(error: Error & { code?: string }): string {
     case "ERR_SSL_NO_SHARED_CIPHER":
       return "it has no cipher in common with this server";
     default:
+      if (/x509v3_cache_extensions/.test(error.message)) {
+        return "a certificate in its chain or in the trust store is malformed";
+      }
       return isBadSignature(error) ? `its certificate is refused: ${WRONG_ISSUER}` : error.message;
   }
 }
