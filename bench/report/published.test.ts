@@ -58,14 +58,14 @@ test.for([
   [[1.1, 9, 1], "1.1 × worse"],
   [[2, 9, 1], "2.0 × worse"],
 ] as const)("the ratio is to the better Apache: costs of %j are %s", ([costs, text]) => {
-  expect(rowOfReadme(withCosts("3-60x50-r100", costs), "reads, pipelined")).toContain(text);
+  expect(rowOfReadme(withCosts("3-60x50-r90", costs), "90 % reads, pipelined")).toContain(text);
 });
 
 test("no lead is claimed if Apache has won a round", () => {
   const won = [1, 9, 2];
   const lost = [3, 9, 2];
-  const result = withCosts("3-60x50-r100", [won, lost, won].flat());
-  expect(rowOfReadme(result, "reads, pipelined")).toContain("about equal");
+  const result = withCosts("3-60x50-r90", [won, lost, won].flat());
+  expect(rowOfReadme(result, "90 % reads, pipelined")).toContain("about equal");
 });
 
 test.for(["read latency, p50", "read latency, p99", "write latency, p50", "write latency, p99"])(

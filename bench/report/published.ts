@@ -67,18 +67,18 @@ function ofEvent(what: string, scenario: string, unit: Unit, name: string): Row 
 
 /** The README has these rows, and the row in which Zoetrope does worst. */
 const HEADLINES: readonly Row[] = [
-  underLoad("reads, pipelined", "3-60x50-r100"),
   underLoad("90 % reads, pipelined", "3-60x50-r90"),
   underLoad("writes, pipelined", "3-60x50-r0"),
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
-  underLoad("writes of a single session, one at a time", "3-1x1-r0"),
-  underLoad("60 clients: connect, create 100 B, close", "3-churn"),
   ...latencies(5000),
   ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
   ofEvent("memory, 1,000 znodes of 100 B", "memory", "bytes", "1,000 znodes, in use"),
 ];
 
 const OTHERS: readonly Row[] = [
+  underLoad("reads, pipelined", "3-60x50-r100"),
+  underLoad("writes of a single session, one at a time", "3-1x1-r0"),
+  underLoad("60 clients: connect, create 100 B, close", "3-churn"),
   ...latencies(1000),
   ofEvent("memory, 1,000 znodes, just started", "memory", "bytes", "1,000 znodes, just started"),
   underLoad("50 % reads, pipelined", "3-60x50-r50"),
@@ -94,7 +94,12 @@ const OTHERS: readonly Row[] = [
 /** Runs of the bench differ by about this factor, so a smaller lead is not claimed. */
 const NOISE = 1.15;
 
-/** What a reader must know of the rows. The home page of the site shows it with the table. */
+/** What a reader must know of the README's rows. The home page of the site shows it too. */
+const SHORT_CAPTION = `\
+The loads use 60 sessions and 1 KB values. "Pipelined" means 50 outstanding requests per session.
+Memory is measured on a standalone server, with a small heap for the tuned Apache.
+`;
+
 const CAPTION = `\
 The loads have 60 sessions and values of 1 KB, unless the row says otherwise. "Pipelined" means 50
 requests in progress in each session; most applications send one at a time. Latency is measured with
@@ -102,7 +107,7 @@ requests in progress in each session; most applications send one at a time. Late
 standalone server, for which the tuned Apache has a small heap instead of its fast one.
 `;
 
-const HEAD = ["what", "Zoetrope", "Apache", "Apache, tuned", "compared with the better Apache"];
+const HEAD = ["what", "Zoetrope", "Apache", "Apache, tuned", "vs. the better Apache"];
 
 /** The major version of Node in the container image. */
 export function shippedNodeVersion(): string {
@@ -122,7 +127,7 @@ export function publishedTables(result: BenchResult) {
 
   const [ours, apache] = systems.map(({ title }) => title);
   const run =
-    `One run on ${date.slice(0, 10)}: ${ours}, beside ${apache}. ` +
+    `One run on ${date.slice(0, 10)}: ${ours}, and ${apache}. ` +
     `Three servers and the load shared ${machine.cores} cores.`;
 
   const worst = least(compared, ({ lead }) => lead);
@@ -132,7 +137,7 @@ export function publishedTables(result: BenchResult) {
     "README.md": [
       `${run}\n`,
       markdownTable([HEAD, ...short.map(({ cells }) => cells)]),
-      CAPTION,
+      SHORT_CAPTION,
     ].join("\n"),
     "docs/evidence/benchmarks.md": [
       `${run}\n`,

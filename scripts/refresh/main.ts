@@ -1,8 +1,9 @@
 /**
  * `npm run refresh`: generates the committed files that take minutes or need other programs. No
  * test requires them to be up to date, so a change need not wait for them. A release refreshes
- * them.
+ * them. Only the README's excerpts, which take seconds, must always be current.
  */
+import { readFileSync, writeFileSync } from "node:fs";
 import { Argument } from "@commander-js/extra-typings";
 import { execa, execaNode } from "execa";
 import { chromium } from "playwright-core";
@@ -43,6 +44,16 @@ const ARTIFACTS: readonly Artifact[] = [
     needs: [],
     refresh: () => succeeds("model-tests/simulator", "--record"),
   },
+  {
+    name: "readme",
+    what: "the README's excerpts of a chart, a theorem and a violation (seconds)",
+    needs: [],
+    async refresh() {
+      const { README, withExcerpts } = await import("./readme-excerpts.ts");
+      writeFileSync(README, await withExcerpts(readFileSync(README, "utf8")));
+      return true;
+    },
+  },
   ...PICTURES.map((picture) => ({
     name: picture.name,
     what: `the picture of ${picture.shows}`,
@@ -56,8 +67,8 @@ const list = formatTable(ARTIFACTS.map(({ name, what }) => [`  ${name}`, what]))
 const command = commandLine(
   "npm run refresh --",
   `Generates the coverage data, the simulator's reach record, the screenshots and the film again.
-  This is a step of a release, and no other change needs it. The pictures need Chromium, the film
-  also needs ffmpeg, and the picture bench needs a quiet machine.
+  This is a step of a release. Other changes need only readme, and only if a test says so.
+  The pictures need Chromium, the film also needs ffmpeg, and bench needs a quiet machine.
 
   Exit code: 0 all are refreshed, 1 one has a problem, 2 wrong usage.`,
 )

@@ -93,7 +93,7 @@ async function runBench(name: string, options: readonly string[]): Promise<strin
       reject: false,
     },
   );
-  if (failed) throw new UsageError(`The bench has failed, so the picture ${name} stays as it is.`);
+  if (failed) throw new UsageError(`The bench failed, so the picture ${name} stays as it is.`);
 
   return inWorkspace(`${name}.html`);
 }

@@ -42,7 +42,7 @@ const DEMOS = [
     title: "A valid fault run",
     text:
       "Three real servers ran under load while one leader was cut off and the next was killed. " +
-      "The checker found no wrong answer. [Make such a run](../fault-runs.md).",
+      "The checker found no wrong response. [Make such a run](../fault-runs.md).",
   },
   {
     name: "violation",
@@ -101,10 +101,12 @@ export async function demoFiles(say: (step: string) => void): Promise<Files> {
   return files;
 }
 
-/** Checks a recorded run again, so that the site shows the report as today's checker writes it. */
-export async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
+/**
+ * Unpacks a recorded run into an empty folder and checks it again, so that the site and the README
+ * show the report as today's checker writes it.
+ */
+export async function checkRecordedRun(verdict: "valid" | "violation", folder: string) {
   const archive = join("scripts/site/recorded", `${verdict}.tar.gz`);
-  const folder = writeFolder(verdict, new Map());
   await execa("tar", ["-xzf", inCheckout(archive), "-C", folder]);
 
   // The traces are not kept, because every change of a chart would make them wrong.
@@ -115,6 +117,11 @@ export async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Arr
         "docs/testing.md says how to record it again.",
     );
   }
-  const { page } = await writeReport(judgement, reportPath(folder));
-  return readFileSync(page);
+  return { judgement, report: await writeReport(judgement, reportPath(folder)) };
+}
+
+/** The page of that report. */
+export async function reportOf(verdict: "valid" | "violation"): Promise<Uint8Array> {
+  const { report } = await checkRecordedRun(verdict, writeFolder(verdict, new Map()));
+  return readFileSync(report.page);
 }
