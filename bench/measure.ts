@@ -21,14 +21,14 @@ import { type MeasuredSystem, zoetrope } from "./systems/system.ts";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
-  if (!HAS_USAGE) say(`${NO_USAGE} So are the scenarios that are no steady loads.`);
+  if (!HAS_USAGE) say(`${NO_USAGE} So are the scenarios that are not steady loads.`);
 
   const scenarios = selectScenarios(options.set, options.only).filter(
     ({ kind }) => kind === "load" || (HAS_USAGE && !options.tls),
   );
   if (scenarios.length === 0) {
     throw new UsageError(
-      "These scenarios are no steady loads, so they run only on Linux, and without --tls.",
+      "These scenarios are not steady loads, so they run only on Linux, and without --tls.",
     );
   }
 

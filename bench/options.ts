@@ -103,14 +103,14 @@ const ROUNDS = 5;
 
 export const command = commandLine(
   "npm run bench --",
-  `Without options: shows whether throughput, latency or the round trip of a read-heavy load has
-  become worse by your change. Changed files are compared with HEAD, a branch with the commit at
+  `Without options: shows whether your change made the throughput, latency or round trip of a
+  read-heavy load worse. Changed files are compared with HEAD, a branch with the commit at
   which it left main, and an unchanged main with the last recorded commit. That commit is built, and
-  its servers alternate with those of the working tree. Takes up to five minutes, and needs a
-  machine that does nothing else. If something is slower, both are then profiled to show the cause.
+  its servers alternate with those of the working tree. Takes up to five minutes, and needs an
+  otherwise idle machine. If something is slower, both are then profiled to show the cause.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
-  undecided result is no failure.`,
+  undecided result is not a failure.`,
 )
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
@@ -140,7 +140,7 @@ export const command = commandLine(
   .addOption(
     new Option(
       "--record [revision]",
-      "measure HEAD or this commit beside the fixed reference, and add it to the history in " +
+      "measure HEAD or this commit against the fixed reference, and add it to the history in " +
         "bench/baseline.json. An unchanged main is compared with the newest commit there",
     ).conflicts([...MEASURING, "against", "loads", "out", "serverBuild", "plantedSlowdown"]),
   )
@@ -177,7 +177,7 @@ export const command = commandLine(
   .option(
     "--seconds <s>",
     `length of a run; default: ${RUN_SECONDS}, and ${LATENCY_LOAD.seconds} for the latency at ` +
-      `up to ${LATENCY_LOAD.ratePerSecond} requests a second`,
+      `up to ${LATENCY_LOAD.ratePerSecond} requests per second`,
     positive,
   )
   .option("--tls", "connect over TLS, without client certificates")

@@ -143,7 +143,7 @@ async function measureOnce(
 
   if (outcome.errors > 0) {
     throw new Error(
-      `${outcome.errors} requests were answered with an error, the first with the ZooKeeper ` +
+      `${outcome.errors} requests returned an error, the first with the ZooKeeper ` +
         `error code ${outcome.firstError}`,
     );
   }

@@ -125,7 +125,7 @@ export class SteadyLoad implements AsyncDisposable {
 
     if (outcome.errors > 0) {
       throw new Error(
-        `${this.system} answered ${outcome.errors} requests with an error, the first with the ` +
+        `${this.system} returned an error for ${outcome.errors} requests, the first with the ` +
           `ZooKeeper error code ${outcome.firstError}`,
       );
     }

@@ -40,20 +40,20 @@ const FAULTS_PROGRAM = fileURLToPath(new URL("./faults/main.js", import.meta.url
 
 const command = commandLine(
   "npm run check:linearizability --",
-  `Checks that the answers which clients got during npm run faults keep ZooKeeper's guarantees.
+  `Checks that the responses that clients got during npm run faults satisfy ZooKeeper's guarantees.
   Without arguments, it checks the runs of the latest npm run faults. If there is no run yet, it
   starts a short one first. To see what a violation looks like, use npm run demo:violation.
 
   Exit code: 0 valid, 1 violation, 2 unknown. Unknown means that the input is not understood or is
-  incomplete, that the run has failed, that too little happened in it, that a part of the history
+  incomplete, that the run failed, that too little happened in it, that a part of the history
   could not be checked, or that the search took too long. If the load was a program (npm run faults
-  -- --run), 2 can also mean that the run cannot tell how it did, and 3 means that it has failed.`,
+  -- --run), 2 can also mean that the run cannot tell how it did, and 3 means that it failed.`,
 )
   .argument(
     "[runs...]",
     "run folders, folders that contain run folders, or history files (docs/history-format.md)",
   )
-  .option("--under <dir>", "directory in which the newest runs are searched", "runs")
+  .option("--under <dir>", "directory to search for the newest runs", "runs")
   .option("--black-box", "use only what clients saw, not the servers' logs")
   .option(
     "--no-zxids",
@@ -65,11 +65,11 @@ const command = commandLine(
     "measure the checker's own speed: a million operations for the replay, 50,000 " +
       "on 250 keys for the search",
   )
-  .optionsGroup("Traces of servers that have run with zoetrope.traceFile=PATH in their zoo.cfg:")
+  .optionsGroup("Traces of servers that ran with zoetrope.traceFile=PATH in their zoo.cfg:")
   .option(
     "--only-traces",
     "the arguments are the traces of one ensemble, a file for each server: check that the " +
-      "servers have followed their charts. Stop the servers first",
+      "servers followed their charts. Stop the servers first",
   )
   .option("--trace-rules", "list the rules that a trace must follow")
   .optionsGroup("Histories of other systems; each file is checked by search:")
@@ -108,7 +108,7 @@ async function main(paths: readonly string[], options: Options): Promise<number>
   const { model, format, under } = options;
   if (model === undefined && format !== undefined) throw new UsageError("--format needs --model.");
   if (model !== undefined && paths.length === 0)
-    throw new UsageError("No file is given. With --model, name at least one file with a history.");
+    throw new UsageError("No file was given. With --model, name at least one file with a history.");
 
   if (options.speed) return measureSpeed(print);
   if (model !== "register" && options.initial !== undefined) {
@@ -279,7 +279,7 @@ function smokeRun(under: string): void {
     reject: false,
   });
   if (runsUnder(under).length === 0)
-    throw new UsageError("npm run faults has not recorded a run, so there is nothing to check.");
+    throw new UsageError("npm run faults did not record a run, so there is nothing to check.");
 }
 
 /** Prints why an input cannot be read. Rethrows all other errors, which are bugs of the checker. */

@@ -71,7 +71,7 @@ test("the same samples for fewer requests are more time per request", () => {
 });
 
 test.for([
-  ["cannot tell for what", before],
+  ["cannot tell why", before],
   ["may block the event loop", inspected({ ...USUAL, "step write Fsync": 1000 })],
   ["late (a.js:1) set 40", inspected(USUAL, { timers: [{ place: placeOf("late"), count: 40 }] })],
   ["per 1,000 requests: 200, before 100", inspected(USUAL, { fileOperations: 200 })],

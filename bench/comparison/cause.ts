@@ -50,7 +50,7 @@ export function causeOf(figure: string, measured: CpuTime | null, sides: Sides<I
   }
 
   if (!hasGrown && findings.length === 1) {
-    findings.push("The bench cannot tell for what: timers, disks and commits are about as before.");
+    findings.push("The bench cannot tell why: timers, disks and commits are about the same.");
   }
   return { figure, findings, functions, flames };
 }
@@ -76,7 +76,7 @@ function moreTimers({ now, before }: Sides<Inspected>): string[] {
     const isBeyondChance = count - earlier > 3 * Math.sqrt(count + earlier);
     if (!isBeyondChance || count < NOTABLE_GROWTH * earlier) return [];
 
-    return `They may wait for timers: ${labelOf(frame)} set ${count} of them, before ${earlier}.`;
+    return `They may be waiting for timers: ${labelOf(frame)} set ${count} (before: ${earlier}).`;
   });
 }
 

@@ -35,14 +35,14 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   const { revision, reason } =
     against === null
       ? chooseRevision(CHECKOUT, baseline.recorded.at(-1)?.revision ?? baseline.reference)
-      : { revision: against, reason: "the commit that you have named with --against" };
+      : { revision: against, reason: "the commit that you named with --against" };
   const commit = commitOf(revision);
   if (commit !== null) say(`Comparing with ${commit.slice(0, 8)}: ${reason}.`);
 
   const freeShare = await measureFreeShare();
   if (isBusy(freeShare)) {
     announce(
-      `This machine is too busy: ${describeLoad(freeShare)}. If it stays so, the bench ` +
+      `This machine is too busy: ${describeLoad(freeShare)}. If it stays busy, the bench ` +
         'can still find a large slowdown, but will never say "not slower".',
     );
   }
@@ -56,7 +56,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
   if (against === null && commit === null) {
     say(`${await measureAlone(now, options, out)}\n\nWritten: ${out}\n`);
     say(
-      "There is nothing to compare with, because this copy lacks the recorded commit " +
+      "There is nothing to compare with, because this copy is missing the recorded commit " +
         `${revision.slice(0, 8)}. To get a verdict, use a full clone (git fetch --unshallow), ` +
         "or name a commit that you have: --against HEAD.",
     );
@@ -137,7 +137,7 @@ function refuseIfBusy(freeShare: number): void {
   if (!isBusy(freeShare)) return;
 
   throw new UsageError(
-    `Nothing is recorded, because this machine is too busy: ${describeLoad(freeShare)}. ` +
+    `Nothing was recorded, because this machine is too busy: ${describeLoad(freeShare)}. ` +
       "Repeat the command on a quiet machine.",
   );
 }

@@ -228,7 +228,7 @@ test("a throughput that the load generator has limited is never called not slowe
 
   expect(headings(changes).slice(0, 2)).toEqual(["Throughput: UNDECIDED", "Latency: not slower"]);
   expect(changes[0]!.doubt).toContain(
-    "The load generator was the limit: one of its processes used 97 %",
+    "The load generator was the bottleneck: one of its processes used 97 %",
   );
 });
 

@@ -191,7 +191,7 @@ function judge(
   const remedy = isBusy(freeShareOf(passes)) ? "A quiet machine" : "More --minutes";
   const advice =
     figure.group === "Costs"
-      ? "That is no failure: the bench does not run longer only to decide a cost."
+      ? "This is not a failure: the bench does not run longer only to decide a cost."
       : `${remedy} may decide it.`;
   return { verdict, doubt: `${why} ${advice}`, maxLoss };
 }

@@ -205,8 +205,8 @@ function History({ reference, recorded }: Baseline) {
       <Section
         title="History: the recorded commits"
         note={
-          `Each commit ran in turns with the same reference commit, ${reference.slice(0, 7)}, so ` +
-          "the speed of the machine cancels out. A ratio of 1 means: the same as the reference. " +
+          `Each commit alternated with the same reference commit, ${reference.slice(0, 7)}, so ` +
+          "the speed of the machine cancels out. A ratio of 1 means the same as the reference. " +
           "The vertical lines are 95 % confidence intervals. " +
           "The reasons for losses are listed below."
         }

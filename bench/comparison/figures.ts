@@ -20,15 +20,15 @@ export interface Observed {
 /** What the figures of each group mean. */
 export const GROUPS = {
   Throughput:
-    `The most requests a second that 3 servers answer, to ${LOADS.throughput.sessions} sessions ` +
+    `The peak requests per second of 3 servers, for ${LOADS.throughput.sessions} sessions ` +
     `with ${LOADS.throughput.outstanding} requests in progress each.`,
   Latency:
-    `The time from a request to its response, at ${FIXED_RATE.toLocaleString("en")} requests a ` +
+    `The time from a request to its response, at ${FIXED_RATE.toLocaleString("en")} requests per ` +
     "second with 90 % reads, which arrive independently.",
   "Round trip":
     `The mean time of a request, for ${LOADS["round-trip"].sessions} clients that wait for each ` +
-    "answer, with 90 % reads. It shows waiting for disks and peers.",
-  "Other requests": "The most requests a second that 3 servers answer.",
+    "response, with 90 % reads. It reveals time spent waiting for disks and peers.",
+  "Other requests": "The peak requests per second of 3 servers.",
   Costs: "CPU time is that of all servers for one request, or that of one server for its start.",
 } as const;
 
@@ -192,7 +192,7 @@ export function limitOfGenerator(
     ? "it used more CPU time than the servers"
     : `one of its processes used ${Math.round(100 * busiest)} % of a core`;
   return (
-    `The load generator was the limit: ${usage}, so the servers may be able to do more. ` +
-    "Go by their CPU time."
+    `The load generator was the bottleneck: ${usage}, so the servers may be able to do more. ` +
+    "Compare their CPU time instead."
   );
 }

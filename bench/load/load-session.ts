@@ -239,7 +239,7 @@ export class LoadSession {
     if (bytes < MIN_CONNECT_RESPONSE_BYTES || received.readInt32BE(0) + LENGTH_BYTES !== bytes) {
       this.#fail(
         new Error(
-          `The server's answer to a request for a session has ${bytes} bytes, and is not ` +
+          `The server's response to a session request has ${bytes} bytes, and is not ` +
             "one complete ConnectResponse",
         ),
       );

@@ -73,7 +73,7 @@ export class ShortSessions {
       if (answers < this.#frames.length) {
         this.#fail(
           new Error(
-            `A connection was closed after only ${answers} of ${this.#frames.length} answers`,
+            `A connection was closed after only ${answers} of ${this.#frames.length} responses`,
           ),
         );
         return;

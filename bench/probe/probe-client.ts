@@ -67,7 +67,7 @@ async function ask<Request extends keyof ProbeAnswers>(
   const [message] = await once(child, "message", { signal: AbortSignal.timeout(TIMEOUT_MS) }).catch(
     (cause: unknown) => {
       throw new Error(
-        "A server process did not answer the bench's request for its measurements " +
+        "A server process did not respond to the bench's request for its measurements " +
           `within ${TIMEOUT_MS / 1000} s`,
         { cause },
       );

@@ -116,7 +116,7 @@ function WarmUps({ scenarios, measurements }: Run) {
   return (
     <Section
       title="Warm-ups"
-      note="Before it was measured, each system ran each load until its rate had stopped rising."
+      note="Before it was measured, each system ran each load until its rate stopped rising."
     >
       <Table head={WARM_UP_HEAD} rows={rows} numbersFrom={2} />
     </Section>

@@ -302,10 +302,10 @@ export function Growth({ systems, measurements }: Run) {
   return (
     <Compared
       systems={systems}
-      title="By the size of the tree"
+      title="By tree size"
       note={
         "One server, znodes of 100 bytes. " +
-        "The p99 is that of 10,000 requests a second, a tenth of them writes. " +
+        "The p99 is that of 10,000 requests per second, a tenth of them writes. " +
         "Before the restart, every fifth znode is written."
       }
     >
@@ -370,9 +370,9 @@ export function Failovers({ systems, measurements }: Run) {
 
   return (
     <Section
-      title="Through a failover"
+      title="During a failover"
       note={
-        "60 sessions write all the time; the leader is killed with kill -9 at 0. In the shaded " +
+        "60 sessions write continuously; the leader is killed with kill -9 at 0. In the shaded " +
         "period, no write is acknowledged."
       }
     >

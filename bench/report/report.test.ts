@@ -51,7 +51,7 @@ test("the page contains its plots, and no number is missing", () => {
   for (const title of [
     "Throughput by share of reads",
     "Latency percentiles",
-    "Through a failover",
+    "During a failover",
     "CPU per operation",
   ]) {
     expect(html).toContain(title);

@@ -46,7 +46,7 @@ const CATALOGUE = {
     cause: PLANTED,
   },
   packet: { what: "some packets to the leader are delayed by 1 ms", headline: "Round trip" },
-  stall: { what: "the event loop stalls a few times a second", headline: "Latency" },
+  stall: { what: "the event loop stalls a few times per second", headline: "Latency" },
   "late-turns": {
     what: "one turn in 100 ends 1 ms late, unless the server is busy",
     headline: "Latency",

@@ -22,18 +22,18 @@ import { SLOWDOWN_NAMES, SLOWDOWNS, type SlowdownName } from "./catalogue.ts";
 const command = commandLine(
   "npm run check -- slowdowns",
   `Plants slowdowns in the servers, and fails unless npm run bench calls each of them slower. One
-  slowdown takes about two minutes, and needs a machine that does nothing else. Without arguments,
+  slowdown takes about two minutes, and needs an otherwise idle machine. Without arguments,
   npm run check plants only frequent-blocking. With --unchanged 2, as before a release, all
   slowdowns are planted, and two comparisons are made without one.`,
 )
   .addArgument(new Argument("[names...]", "the slowdowns; default: all").choices(SLOWDOWN_NAMES))
   .option("--unchanged <n>", "also make n comparisons without a slowdown", integer(0), 0)
-  .option("--may-be-busy", "do not fail if the machine was too busy to judge a comparison")
+  .option("--may-be-busy", "do not fail if the machine was too busy to check a comparison")
   .addOption(new Option("--loads <names...>", "only these loads of the bench").choices(LOAD_NAMES));
 
 /** What one comparison has shown. */
 interface Trial {
-  readonly bench: "right" | "wrong" | "not judged";
+  readonly bench: "right" | "wrong" | "not checked";
 
   /** The slowdown, what was measured, and the result. */
   readonly cells: readonly string[];
@@ -57,7 +57,7 @@ await runTool(command, async (names, { unchanged, mayBeBusy, loads = HEADLINE_LO
   const planned = [...slowdowns, ...new Array<null>(unchanged).fill(null)];
 
   const rows: string[][] = [];
-  const counts = { right: 0, wrong: 0, "not judged": 0 };
+  const counts = { right: 0, wrong: 0, "not checked": 0 };
   for (const [at, name] of planned.entries()) {
     console.log(`\n[${at + 1}/${planned.length}] ${name ?? "no slowdown"}`);
     const startedMs = performance.now();
@@ -69,8 +69,8 @@ await runTool(command, async (names, { unchanged, mayBeBusy, loads = HEADLINE_LO
 
   console.log(`\n${markdownTable([["slowdown", "measured", "result", "minutes"], ...rows])}`);
   console.log(`The bench was right in ${counts.right} of ${planned.length} cases.`);
-  const unjudged = counts["not judged"];
-  if (unjudged > 0) console.log(`Not judged, on a busy machine: ${unjudged} of them.`);
+  const unjudged = counts["not checked"];
+  if (unjudged > 0) console.log(`Not checked, on a busy machine: ${unjudged} of them.`);
 
   return counts.wrong > 0 || (unjudged > 0 && !mayBeBusy) ? 1 : 0;
 });
@@ -98,7 +98,7 @@ async function trySlowdown(name: SlowdownName, loads: readonly LoadName[]): Prom
   // On a busy machine, "undecided" is an honest answer. "Not slower" never is.
   const isUndecided = ofHeadline(changes).every(({ verdict }) => verdict === "undecided");
   return isUndecided && isBusy(freeShare)
-    ? { bench: "not judged", cells: [...cells, "not judged"] }
+    ? { bench: "not checked", cells: [...cells, "not checked"] }
     : { bench: "wrong", cells: [...cells, "**missed**"] };
 }
 

@@ -25,8 +25,8 @@ test("each server gets one sentence, with the error of the process that crashed 
   crashes.crashed(3, "exit code 1");
 
   expect(crashes.sentences).toEqual([
-    "Server 3 ended by itself (exit code 1), 2 times in all. " +
+    "Server 3 exited unexpectedly (exit code 1), 2 times in all. " +
       'Before that, it logged "the server stops: LOG_GAP".',
-    "Server 2 ended by itself (SIGSEGV).",
+    "Server 2 exited unexpectedly (SIGSEGV).",
   ]);
 });

@@ -62,5 +62,5 @@ function describe(crashes: readonly Crash[]): string {
   const { server, how, error } = crashes[0]!;
   const times = crashes.length > 1 ? `, ${crashes.length} times in all` : "";
   const logged = error === null ? "" : ` Before that, it logged "${error}".`;
-  return `Server ${server} ended by itself (${how})${times}.${logged}`;
+  return `Server ${server} exited unexpectedly (${how})${times}.${logged}`;
 }

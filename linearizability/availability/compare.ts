@@ -45,11 +45,11 @@ const COLUMNS: Readonly<Record<string, (measured: Measurement) => number | strin
 };
 
 const LEGEND =
-  "Two holders: the most seconds for which a client was told that it has a lock, " +
+  "Two holders: the longest time, in seconds, for which a client was told that it held a lock " +
   "after another one had seen that lock free. " +
-  "Read wait: the most seconds in which some reader without an ephemeral node got no answer. " +
+  "Read wait: the longest time in which some reader without an ephemeral node got no response. " +
   "Owner's read wait: the same for readers with one. " +
-  "Write wait: in which no writer got one.";
+  "Write wait: the longest time in which no writer got one.";
 
 /**
  * Runs all scenarios of the plan, and prints the table. Returns "found" if Zoetrope did worse

@@ -202,8 +202,8 @@ function findMissingEvidence(
   if (undecoded !== undefined) {
     const { line, proc, detail = "" } = undecoded;
     const summary =
-      `The requests and answers of client ${proc} after line ${line + 1} ` +
-      `are not recorded. ${detail}`;
+      `The requests and responses of client ${proc} after line ${line + 1} ` +
+      `were not recorded. ${detail}`;
     return { reason: "not decoded", summary };
   }
 

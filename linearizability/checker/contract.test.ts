@@ -69,8 +69,10 @@ describe("a watch that fires properly", () => {
   });
 
   test.each(["proc", "session", "conn"])("is refused if only some lines have %s", (field) => {
-    expect(() => judge(...historyWith(WHERE, without([field])))).toThrow(/:7:.*line 1 has it/);
-    expect(() => judge(...historyWith(without([field]), WHERE))).toThrow(/:7:.*line 1 lacks it/);
+    expect(() => judge(...historyWith(WHERE, without([field])))).toThrow(
+      /:7:.*line 1 does(?! not)/,
+    );
+    expect(() => judge(...historyWith(without([field]), WHERE))).toThrow(/:7:.*line 1 does not/);
   });
 });
 
@@ -147,9 +149,9 @@ const adding = (fields: Fields, [request, end]: Call): Call => [{ ...request, ..
 const missed = (proc: number) => call(proc, "exists", { path: "/a" }, refused("NONODE"));
 
 test.each<[string, (Call | Fields)[], RegExp]>([
-  ["a zxid in only one answer", [create({ zxid: 1 }), missed(1)], /:4:.*zxid.*line 2 has it/],
-  ["a time in only one line", [adding({ t: 5 }, create())], /:2:.*line 1 has it/],
-  ["a session only in an answer", [create({ session: "0x1" })], /:2:.*invoke lines lack it/],
+  ["a zxid in only one answer", [create({ zxid: 1 }), missed(1)], /:4:.*zxid.*line 2 does(?! not)/],
+  ["a time in only one line", [adding({ t: 5 }, create())], /:2:.*line 1 does(?! not)/],
+  ["a session only in an answer", [create({ session: "0x1" })], /:2:.*invoke lines do not/],
   ["an answer without a request", [{ kind: "ok", id: 0 }, create()], /:1:.*no such operation/],
   ["a default in a complete history", [header({ complete: true }), create()], /:2:.*args.mode/],
   ["a misspelt argument", [call(1, "exists", { path: "/a", wach: true })], /:1:.*wach/],

@@ -119,7 +119,7 @@ test.each([
   ["a node from before the history", get(2, "/older", "x"), "created /older"],
   ["a parent from before the history", create(2, "/older/child", "x"), "created /older"],
 ])("%s cannot be judged without zxids, and the verdict says so", (_, lines, leftOut) => {
-  expect(check(lines).sentence).toMatch(new RegExp(`^unknown, not judged.*${leftOut}`));
+  expect(check(lines).sentence).toMatch(new RegExp(`^unknown, not checked.*${leftOut}`));
 });
 
 test("an answer on a connection that was lost puts the connections in doubt", () => {
@@ -155,7 +155,7 @@ test("no write succeeds in a closed session", () => {
 });
 
 test.each([
-  [set(1, "/a", "1", { zxid: 9 }), "the order of the zxids (some answers lack theirs)"],
+  [set(1, "/a", "1", { zxid: 9 }), "the order of the zxids (some responses have none)"],
   [set(1, "/a", "1", { kind: "fail", err: "BADARGUMENTS" }), "the errors BADARGUMENTS were right"],
 ])("a valid verdict names what it has believed: %#", (lines, leftOut) => {
   expect(check(lines).sentence).toContain(leftOut);

@@ -68,7 +68,7 @@ async function main(options: OptionsOf<typeof command>): Promise<number> {
       if (!interruption.signal.aborted) {
         process.stdout.write(
           `\n${name}: the run stops. It undoes its faults, and removes what it ` +
-            "has started or created.\n",
+            "started or created.\n",
         );
       }
       interruption.abort();
@@ -131,7 +131,7 @@ async function runAndReport(
   const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
   const lines = [
     ...(hasFailed ? describeFailure(outcome) : describeResult(outcome, directory)),
-    `To check the recorded run, type: npm run check:linearizability${under}`,
+    `To check the recorded run, use: npm run check:linearizability${under}`,
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
   return hasFailed ? outcome : null;
@@ -182,7 +182,7 @@ function describeResult({ findings, mishaps, program }: RunResult, directory: st
   return [
     describeFigures(figures),
     ...(program?.ending
-      ? [`The program has ${program.failure ? "FAILED" : "ended"} with ${program.ending}.`]
+      ? [`The program ${program.failure ? "FAILED" : "ended"} with ${program.ending}.`]
       : []),
     ...findings.map((finding) => `FOUND: ${finding}`),
     ...(program?.problem ? [program.problem] : doubts).map(

@@ -101,7 +101,7 @@ export const command = commandLine(
   ])
   .option(
     "--nemesis <a,b>",
-    `kinds of faults, one after the other; "${EVERYTHING}": all at once, "${NONE}": no faults`,
+    `kinds of faults, one after the other; "${EVERYTHING}": concurrently, "${NONE}": no faults`,
     namesOf([...NEMESES, ...PROGRAM_NEMESES, { name: EVERYTHING }, { name: NONE }]),
     ["kill-leader", "pause-leader", "partition-leader"],
   )
@@ -118,8 +118,8 @@ export const command = commandLine(
     new Option(
       "--run <command>",
       `runs this shell command with a connect string in $${CONNECT_VARIABLE}, and records what ` +
-        "it sends and gets. The run ends with the program, or stops it after --seconds. " +
-        "The default faults then also lose its requests and answers, cut off its sessions, " +
+        "it sends and receives. The run ends with the program, or stops it after --seconds. " +
+        "The default faults then also lose its requests and responses, cut off its sessions, " +
         "pause its processes, and make its reads stale",
     ).conflicts(NOT_WITH_PROGRAMS),
   )
@@ -226,7 +226,7 @@ export async function plansOf(options: OptionsOf<typeof command>): Promise<reado
     if (reason !== null) throw new UsageError(`The nemesis ${name} cannot run: ${reason}.`);
     if (faultsIn({ ...plan, seconds: seconds - 0.5 }) < 1) {
       throw new UsageError(
-        `The run of ${seconds} seconds is too short for any fault. Give more ` +
+        `A run of ${seconds} seconds is too short for any fault. Give more ` +
           "--seconds, or use --nemesis none.",
       );
     }

@@ -73,7 +73,9 @@ async function createRoot(
     if (problem === null) continue;
 
     if (index > 0) {
-      throw new UsageError(`Server ${to} seems not to be in the ensemble of server 1: ${problem}`);
+      throw new UsageError(
+        `Server ${to} does not seem to be in the ensemble of server 1: ${problem}`,
+      );
     }
     throw new UsageError(
       `The run cannot create its znode ${chroot}${root}: ${problem}. End the connect string ` +
@@ -141,9 +143,9 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   context.stop();
 
   if (signal.aborted) return findings;
-  await within(load, "clients still wait for their last answers");
+  await within(load, "clients are still waiting for their last responses");
   if (failure !== null) throw failure;
-  await within(context.closeAll(), "clients still wait for their sessions to be closed");
+  await within(context.closeAll(), "clients are still waiting for their sessions to close");
 
   // The last reads are those below the run's own znode, and a program's run has made none.
   if (cluster.sandbox && hasProgram) return findings;
@@ -166,7 +168,7 @@ export async function runPhases(phases: Phases): Promise<string[]> {
   for (const workload of workloads) await workload.finish?.();
   const found = await within(
     finalPhase(cluster, context, recorder, phases.leaderServes ?? true),
-    "the final reads still wait for their answers",
+    "the final reads are still waiting for their responses",
   );
   return [...findings, ...(found ?? [])];
 }

@@ -132,7 +132,7 @@ export class ProgramLoad implements Workload, Disposable {
         ? `Give it the connect string ${this.#connectString}.`
         : `It must take its connect string from $${CONNECT_VARIABLE}. ` +
           `Its output is in ${OUTPUT_FILE}.`;
-    return `The program has not opened a session through the proxies. ${advice}`;
+    return `The program did not open a session through the proxies. ${advice}`;
   }
 
   get #connectString(): string {

@@ -44,7 +44,7 @@ export class Progress {
       return `${member.id}:${member.healthy ? cluster.role(member) : "paused"}`;
     });
     const text =
-      `${counts.invoked} operations, ${Math.round(tally.throughput)}/s answered, ` +
+      `${counts.invoked} operations, ${Math.round(tally.throughput)}/s completed, ` +
       `${counts.info} unknown, ${tally.leaderChanges} leader changes  [${servers.join(" ")}]`;
 
     if (!this.#isTerminal) {

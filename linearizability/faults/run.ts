@@ -176,7 +176,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     await cluster.serves(SERVING_WITHIN_MS).catch(() => {
       const hint = given ? "" : ` Their output is in ${directory}/servers/*/server.log.`;
       throw new NeverServed(
-        `The servers did not begin to serve clients within ${SERVING_WITHIN_MS / 1000} s.${hint}`,
+        `The servers did not start serving clients within ${SERVING_WITHIN_MS / 1000} s.${hint}`,
       );
     });
 
@@ -261,8 +261,8 @@ async function floorsAfter(
 
   const percent = Math.round(100 - 100 * cpuShare);
   say(
-    `the machine is busy: the run has waited for a core for ${percent} % ` +
-      "of its time, so it needs less throughput, and how soon it recovers is not judged",
+    `the machine is busy: the run waited for a core for ${percent} % ` +
+      "of its time, so it needs less throughput, and its recovery time is not checked",
   );
   return lowered;
 }
@@ -340,7 +340,7 @@ async function injectFaults(
       if (!signal.aborted) {
         await given
           ?.serves(SERVING_WITHIN_MS)
-          .catch(() => say("a server has not come back, so no further fault begins"));
+          .catch(() => say("a server did not recover, so no more faults are injected"));
       }
     },
     say,

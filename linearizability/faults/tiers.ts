@@ -58,7 +58,7 @@ export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   },
   nightly: {
     about:
-      "one run for each nemesis, and one with all at once, 45 minutes; " +
+      "one run for each nemesis, and one with all of them concurrently, 45 minutes; " +
       "the seed chooses their workloads, and 3 or 5 servers",
   },
 };

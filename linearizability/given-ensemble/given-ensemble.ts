@@ -121,7 +121,7 @@ class GivenServer implements Askable {
 
 function unavailable(): never {
   throw new Error(
-    "This fault works only on servers that the run has started itself, not with --connect",
+    "This fault works only on servers that the run started itself, not with --connect",
   );
 }
 
@@ -202,7 +202,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       ensemble.#roles.stop();
       throw new UsageError(
         `No session can be opened at ${silent.join(", ")}. ` +
-          "Each address must serve clients, without TLS or a login.",
+          "Each address must serve clients, without TLS or authentication.",
       );
     }
 
@@ -350,7 +350,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       // twice.
       await (faultEndedBy(action) ? call().catch(call) : call());
       if (action === "stop" || action === "pause") {
-        await until("the server to stop answering", isSilent, { timeoutMs: SILENT_WITHIN_MS });
+        await until("the server to stop responding", isSilent, { timeoutMs: SILENT_WITHIN_MS });
       }
 
       if (action === "start") this.#options.events.started(server);
@@ -360,7 +360,7 @@ export class GivenEnsemble implements Testbed, AsyncDisposable {
       }
     } catch (error) {
       this.#failed(
-        `"${action}" of server ${at.id} (${server.address}) has failed: ${messageOf(error)}`,
+        `"${action}" of server ${at.id} (${server.address}) failed: ${messageOf(error)}`,
       );
     }
   }

@@ -128,8 +128,8 @@ export class OptionalFields {
       firstUses.set(field, { line: this.#lineNumber, isGiven });
     } else if (first.isGiven !== isGiven) {
       const difference = isGiven
-        ? `this line has the field, but line ${first.line} lacks it`
-        : `this line lacks the field, but line ${first.line} has it`;
+        ? `this line has the field, but line ${first.line} does not`
+        : `this line does not have the field, but line ${first.line} does`;
       this.#refuse(field, `${difference}. Give it on ${lines}, or on none`);
     }
     return isGiven;
@@ -157,7 +157,7 @@ export class OptionalFields {
   /** Each session is one client. */
   #procOfSession({ session, state }: Fields): unknown {
     if (session === NO_SESSION || state === "connecting" || state === "resuming") {
-      this.#refuse("proc", "the session does not tell which client this is, so proc is needed");
+      this.#refuse("proc", "the session does not identify the client, so proc is needed");
     }
     return this.#owners.get(session) ?? this.#owners.size + 1;
   }
@@ -255,7 +255,7 @@ export class OptionalFields {
 
     for (const field of ["proc", "session", "conn"]) {
       if (line[field] !== undefined && this.omitted.has(field)) {
-        this.#refuse(field, "this line has the field, but the invoke lines lack it");
+        this.#refuse(field, "this line has the field, but the invoke lines do not");
       }
     }
     for (const field of ["proc", "session", "conn", "server"]) line[field] ??= request[field];
@@ -284,7 +284,7 @@ export class OptionalFields {
     if (!isObject(res) || !isObject(args)) return;
 
     const missing = missingFromResult(args, res);
-    if (missing !== null) this.#refuse(`res.${missing}`, "the answer to this request needs it");
+    if (missing !== null) this.#refuse(`res.${missing}`, "the response to this request needs it");
 
     // Only the name of a sequential node is news to its client.
     if (op === "create" && !String(args["mode"]).includes("Sequential")) {

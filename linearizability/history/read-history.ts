@@ -35,7 +35,7 @@ const MIN_OPERATION_BYTES = 300;
 const NO_HEADER =
   "expected a history: lines of JSON, " +
   'of which the first begins with {"kind":"header" (docs/history-format.md).';
-const JEPSEN_HINT = " For a history of Jepsen, add --model register or --model kv.";
+const JEPSEN_HINT = " For a Jepsen history, add --model register or --model kv.";
 const LOOKS_LIKE_JEPSEN = /:invoke\b|jepsen|^\s*[[(;]/;
 
 /**
@@ -191,7 +191,7 @@ class HistoryReader {
       this.#refuse(
         "t",
         `expected a time of ${this.#latestUs} or later, because the lines ` +
-          "must be in the order of time",
+          "must be in chronological order",
       );
 
       // If the earlier line was the wrong one, all later lines must not be blamed for it too.

@@ -300,8 +300,8 @@ const fragile = new WeakMap<Testbed, readonly Machine[]>();
 export const BIT_ROT: Nemesis = {
   name: "bit-rot",
   about:
-    "any file of a fixed minority is damaged, while the server runs or is down, " +
-    "and nobody helps it",
+    "any file of a fixed minority is corrupted, while the server runs or is down, " +
+    "and no operator intervenes",
   kind: "process",
   lacks: ({ kind, servers }) => {
     if (kind !== "zoetrope") return "it needs servers that repair themselves";
@@ -362,7 +362,7 @@ function nemesis(name: string, about: string, kind: string, damage: Damage): Nem
 export const DAMAGE_NEMESES: readonly Nemesis[] = [
   nemesis(
     "corrupt-log-tail",
-    "the end of a server's log is damaged while it is down",
+    "the end of a server's log is corrupted while it is down",
     "log tail",
     damagedLogTail,
   ),
@@ -374,16 +374,16 @@ export const DAMAGE_NEMESES: readonly Nemesis[] = [
   ),
   nemesis(
     "corrupt-snapshot",
-    "a server's newest snapshot is damaged while it is down",
+    "a server's newest snapshot is corrupted while it is down",
     "snapshot",
     damagedSnapshot,
   ),
   nemesis(
     "corrupt-epoch",
-    "a server's epoch file is damaged while it is down",
+    "a server's epoch file is corrupted while it is down",
     "epoch file",
     damagedEpoch,
   ),
-  nemesis("wipe", "a server comes back with an empty data directory", "data directory", wiped),
+  nemesis("wipe", "a server restarts with an empty data directory", "data directory", wiped),
   BIT_ROT,
 ];

@@ -11,7 +11,7 @@ const snapshots: Nemesis = {
   name: "snapshots",
   about:
     "frequent snapshots and few committed transactions in memory, so that a restarted " +
-    "server receives the whole tree",
+    "server receives a full snapshot",
   kind: "process",
   settings: { snapCount: "60", commitLogCount: "20" },
   injectFault: async (context, holdMs) => {

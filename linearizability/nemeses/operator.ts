@@ -14,7 +14,7 @@ const RETRY_MS = 200;
 
 const transferLeadership: Nemesis = {
   name: "leadership-transfer",
-  about: "another server is made the leader, again and again (zoetrope lead)",
+  about: "another server is made the leader, repeatedly (zoetrope lead)",
   kind: "process",
   changesLeader: true,
   settings: {

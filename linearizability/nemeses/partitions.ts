@@ -331,7 +331,7 @@ async function letFollowerLag(context: NemesisContext, forMs: number): Promise<v
 
 const random: Nemesis = {
   name: "partition-random",
-  about: "each direction between two servers works or not, by chance",
+  about: "each direction between two servers works or fails at random",
   kind: "network",
   injectFault: async (context, holdMs) => {
     const { servers } = context.cluster;

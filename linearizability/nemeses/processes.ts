@@ -90,7 +90,7 @@ const killQuorum: Nemesis = {
 
 const killAll: Nemesis = {
   name: "kill-all",
-  about: "kill -9 of every server at once",
+  about: "kill -9 of all servers at the same time",
   kind: "process",
   changesLeader: true,
   injectFault: (context, holdMs) =>
@@ -134,7 +134,7 @@ const lateRequests: Nemesis = {
   name: "late-requests",
   about:
     "a server is paused with requests in its sockets, " +
-    "and goes on after their clients have moved, often to a new epoch",
+    "and resumes after their clients have moved, often to a new epoch",
   kind: "process",
   injectFault: async (context, holdMs) => {
     const { cluster, random, workloadContext } = context;

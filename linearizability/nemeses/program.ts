@@ -34,7 +34,7 @@ const MAX_HALVINGS = 3;
 
 export const loseAnswers: Nemesis = {
   name: "lose-answers",
-  about: "writes of the program take effect, but their connection breaks before the answer",
+  about: "writes of the program take effect, but their connection breaks before the response",
   kind: "clients",
   injectFault: (context, holdMs) => {
     const { program } = context;
@@ -71,7 +71,7 @@ const loseRequests: Nemesis = {
 
 const silenceConnection: Nemesis = {
   name: "silence-connection",
-  about: "a connection of the program carries nothing any more, and nobody is told",
+  about: "a connection of the program silently stops carrying data",
   kind: "clients",
   injectFault: async (context, holdMs) => {
     const { connection, who } = await connectionOfVictim(context, holdMs);
@@ -111,7 +111,7 @@ export const pauseProgram: Nemesis = {
     }
 
     if (paused.size === 0 && !context.over) {
-      throw new Error("no process that the command has started has a connection to the proxies");
+      throw new Error("no process that the command started has a connection to the proxies");
     }
   },
 };

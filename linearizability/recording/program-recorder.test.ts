@@ -123,7 +123,7 @@ test("a connection that begins with TLS is refused, and that is said once", () =
     program.tap(server, connection(refuse)).sent(Buffer.of(0x16, 3, 1, 2, 0));
 
   expect(refuse).toHaveBeenCalledTimes(2);
-  expect(said).toEqual([expect.stringContaining("Switch TLS off")]);
+  expect(said).toEqual([expect.stringContaining("Disable TLS")]);
 });
 
 test("a four-letter word leaves no trace", () => {
@@ -155,7 +155,7 @@ test("a reply that no request waits for is a violation", () => {
   connection.create("/a", 1);
   connection.reply(9, 1);
 
-  expect(wire.finish().violations[0]?.anomaly).toBe("answer that was not due");
+  expect(wire.finish().violations[0]?.anomaly).toBe("response that was not due");
 });
 
 test.each([

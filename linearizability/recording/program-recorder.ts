@@ -117,5 +117,5 @@ export class ProgramRecorder {
 }
 
 export const TLS_REFUSAL =
-  "The program has connected with TLS. The proxy cannot record encrypted traffic, and has " +
-  "refused the connection. Switch TLS off in the program's ZooKeeper client for this run.";
+  "The program connected with TLS. The proxy cannot record encrypted traffic, so it " +
+  "rejected the connection. Disable TLS in the program's ZooKeeper client for this run.";

@@ -70,7 +70,7 @@ function rowOf(path: string, report: Report | null) {
     .replace("T", " ");
 
   if (report === null) {
-    const advice = ["not judged yet: ", <code>npm run check:linearizability -- {path}</code>];
+    const advice = ["not checked yet: ", <code>npm run check:linearizability -- {path}</code>];
     return { cells: [name, ended, advice, "", "", "", ""], class: "not-checked" };
   }
 

@@ -108,7 +108,7 @@ export function Charts({ history }: { history: History }) {
           ]}
         />
       </Figure>
-      <Figure caption="Latency of answers">
+      <Figure caption="Response latency">
         <Legend
           entries={Object.entries({
             p50: "var(--blue)",

@@ -30,7 +30,7 @@ const MAX_EXPLAINED = 4;
 const MAX_RECONNECTIONS = 3;
 
 const WITHOUT_OPERATIONS =
-  "No client has seen this violation. It was found in the servers' logs, digests or traces, or " +
+  "No client saw this violation. It was found in the servers' logs, digests or traces, or " +
   "in the way a server exited.";
 
 /** An operation in the order that a report shows. */
@@ -206,9 +206,9 @@ function narrativeOf(
     const place = operations.zxid[i]! > 0 ? ` (zxid ${hex(operations.zxid[i]!)}${server})` : "";
     const mark = i === culpritOf(violation) ? `  ← ${verdictOf(operations, violation)}` : "";
     const took = operations.completed[i]! - operations.invoked[i]!;
-    let end = `answered ${formatLatency(took)} later`;
-    if (!history.hasTimes) end = `answered in line ${operations.completeLine[i]! + 1}`;
-    if (took === Number.POSITIVE_INFINITY) end = "never answered";
+    let end = `response ${formatLatency(took)} later`;
+    if (!history.hasTimes) end = `response in line ${operations.completeLine[i]! + 1}`;
+    if (took === Number.POSITIVE_INFINITY) end = "no response";
 
     happened.push({
       t: operations.invoked[i]!,
@@ -254,11 +254,11 @@ export function effectOnClients(
   if (diverged === undefined) return null;
 
   const seen = violations.find(({ ops }) => ops.length > 0);
-  if (seen === undefined) return "No client got a wrong answer from it in this run.";
+  if (seen === undefined) return "No client got a wrong response from it in this run.";
 
   const laterUs = endOf(history.operations, seen.ops[0]!) - diverged.us;
   const later = laterUs < 1e6 ? formatLatency(Math.max(0, laterUs)) : formatTime(laterUs);
-  return `The first wrong answer came ${later} later: ${seen.summary}`;
+  return `The first wrong response came ${later} later: ${seen.summary}`;
 }
 
 /** When an operation was answered; if it never was, when it was requested. */
@@ -291,7 +291,7 @@ function serverOf({ history, manifest, violations }: Judgement, violation: Viola
     (one) => one.server === server && one.state === "started" && one.t <= answered,
   );
   const since = ((answered - (starts.at(-1)?.t ?? 0)) / 1e6).toFixed(1);
-  const again = starts.length > 1 ? `, ${since} s after it had been started again` : "";
+  const again = starts.length > 1 ? `, ${since} s after it was restarted` : "";
   const role = servers.findLast(
     (one) => one.server === server && one.t <= answered && one.state.endsWith("ing"),
   )?.state;
@@ -306,11 +306,11 @@ function serverOf({ history, manifest, violations }: Judgement, violation: Viola
     alike.length > 2 && alike.every((other) => operations.server[other.ops[0]!] === server);
 
   return [
-    `Server ${server} gave the answer marked above${role ? ` while it was ${role}` : ""}, ` +
+    `Server ${server} sent the response marked above${role ? ` while it was ${role}` : ""}, ` +
       `at ${moment}${again}${log}.`,
     ...(isAlone
       ? [
-          `The next ${alike.length - 1} answers that are wrong in this way ` +
+          `The next ${alike.length - 1} responses that are wrong in this way ` +
             "came from the same server.",
         ]
       : []),
@@ -324,9 +324,9 @@ export function verdictOf(operations: Operations, { rule, property, ops }: Viola
   }
   if (rule === "1 logs" || rule === "2 unknown writes") return "the logs say otherwise";
   if (property === "W4 no lost event" || property === "W1 event before reply") {
-    return "an event was due before this answer";
+    return "an event was due before this response";
   }
-  return operations.isAnswered(ops[0]!) ? "this answer is impossible" : "this was handled wrongly";
+  return operations.isAnswered(ops[0]!) ? "this response is impossible" : "this was mishandled";
 }
 
 function shortened(request: string): string {

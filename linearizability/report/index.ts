@@ -100,7 +100,7 @@ function textOf(
     ...locateInHistory(judgement, violation),
     ...(charts === null ? [] : [charts]),
     ...(isFirst && command !== "" ? [`Repeat the schedule: ${command}`] : []),
-    ...(alone === null ? [] : [`Judge these operations alone: ${alone}`]),
+    ...(alone === null ? [] : [`Check these operations alone: ${alone}`]),
   ];
 }
 

@@ -271,7 +271,7 @@ function Operations({ view, tops, ops }: Layout & Pick<LanesData, "ops">) {
   const bars = [...boxes].map(
     ([[lane, , asked, end, outcome, server, isHighlighted, words], box]) => {
       const answer = data.isTimed ? `after ${((end - asked) / 1000).toFixed(2)} ms` : clock(end, 6);
-      const ending = end < 0 ? "never answered" : `answered ${answer}`;
+      const ending = end < 0 ? "no response" : `response ${answer}`;
       const times = `asked ${clock(asked, 6)}, ${ending}`;
 
       return (

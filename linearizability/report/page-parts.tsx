@@ -107,14 +107,14 @@ export function Smallest({
       title="The operations that show the violation"
       note={
         `${how} Time runs downwards, not to scale. A bar lasts from a request to its ` +
-        "answer, and ✗ marks what is wrong. The numbers give a possible order " +
+        "response, and ✗ marks what is wrong. The numbers give a possible order " +
         "of the other operations."
       }
     >
       <SmallDiagram {...drawing} />
       {alone !== null && (
         <p>
-          To judge these operations alone: <code>{alone}</code>
+          To check these operations alone: <code>{alone}</code>
         </p>
       )}
     </Section>

@@ -92,7 +92,7 @@ export function pageOf(
     <Section
       title="Operations by outcome"
       note={
-        "A failure such as NONODE or BADVERSION is an ordinary answer, and is checked like any " +
+        "A failure such as NONODE or BADVERSION is an ordinary response, and is checked like any " +
         "other. An operation with an unknown result may have taken effect."
       }
     >
@@ -162,7 +162,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   }
 
   const leftOut = describeLeftOut(judgement);
-  const lead = "There is an order of the operations that explains every answer.";
+  const lead = "There is an order of the operations that explains every response.";
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
       {program && <p>{program.text}</p>}
@@ -201,8 +201,8 @@ function about({ manifest, figures, history, logs }: Judgement) {
     workloads.length > 0 && `Workloads: ${workloads.join(", ")}.`,
     nemeses.length > 0 && `Faults: ${nemeses.join(", ")}.`,
     logs === null
-      ? "Judged by what the clients saw, without the servers' logs."
-      : `Judged with the logs of ${counted(withLogs, "server")}.`,
+      ? "Checked against what the clients saw, without the servers' logs."
+      : `Checked with the logs of ${counted(withLogs, "server")}.`,
   ];
 
   return (
@@ -243,7 +243,7 @@ function picture(judgement: Judgement, explanation: Explanation, alone: string |
   if (ops.length === 0) return null;
 
   let how =
-    "These operations are involved. They do not show the violation by themselves: that takes " +
+    "These operations are involved. They do not show the violation on their own: that takes " +
     "the servers' logs, or all earlier operations.";
   if (proof !== null) {
     how =
@@ -273,7 +273,7 @@ function orderTable(judgement: Judgement, explanation: Explanation) {
     "zxid",
     "server",
     "sent at",
-    "answered at",
+    "response at",
     "lines",
   ];
   const rows = orderRows(judgement, explanation);
@@ -350,7 +350,7 @@ function recoveries({ history, figures }: Judgement) {
 
 function faultDuration(fromUs: number, toUs: number): string {
   if (toUs === Number.POSITIVE_INFINITY) return "not repaired";
-  return toUs === fromUs ? "at once" : formatTime(toUs - fromUs);
+  return toUs === fromUs ? "instant" : formatTime(toUs - fromUs);
 }
 
 function recoveryTime(ms: number | null | undefined) {
@@ -364,7 +364,7 @@ function outcomes({ history: { operations } }: Judgement) {
   const { count, op, outcome, err } = operations;
   const reasonOf = (i: number) => {
     const wasNeverSent = outcome[i] === Outcome.fail && !operations.isAnswered(i);
-    return `${err[i] || "no answer"}${wasNeverSent ? " (never sent)" : ""}`;
+    return `${err[i] || "no response"}${wasNeverSent ? " (never sent)" : ""}`;
   };
   const counts = rollup(
     range(count),

@@ -36,7 +36,7 @@ export function ProgramHead({ experience, servers }: { experience: Experience; s
           <pre>{failure.output.join("\n")}</pre>
         </Section>
       )}
-      <Section title="What the program met before it ended">
+      <Section title="What the program encountered before it ended">
         <pre>{momentsOf(experience).map(([when, what]) => `${when.padStart(14)}  ${what}\n`)}</pre>
       </Section>
     </>
@@ -50,7 +50,7 @@ export function ProgramSection({ experience }: { experience: Experience }) {
     .map(({ t, kind, session, detail, fate, faults }) => {
       const short =
         detail.length > MAX_DETAIL_LENGTH ? `${detail.slice(0, MAX_DETAIL_LENGTH)}…` : detail;
-      const what = fate === undefined ? short : `${short}. The checker has found that it ${fate}.`;
+      const what = fate === undefined ? short : `${short}. The checker found that it ${fate}.`;
       return {
         cells: [
           formatTime(t).replace(" ", "\u00a0"),
@@ -67,8 +67,8 @@ export function ProgramSection({ experience }: { experience: Experience }) {
       title="What the program went through"
       note={
         "None of this is a violation: a correct ensemble can do all of it to a client. The " +
-        "verdict judges the servers' answers. Only the program's own checks can tell whether it " +
-        "has coped."
+        "verdict covers the servers' responses. Only the program's own checks can tell whether " +
+        "it coped."
       }
     >
       <Table head={["", ""]} rows={describeExperience(experience).map((cells) => ({ cells }))} />

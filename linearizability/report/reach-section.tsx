@@ -17,7 +17,7 @@ export function ReachSection({ reach }: { readonly reach: Reach }) {
   return (
     <Section
       title="What never occurred"
-      note="The verdict says nothing about the following, because the run has not tried it."
+      note="The verdict says nothing about the following, because the run did not exercise it."
     >
       <Table
         head={["kind", "never occurred"]}
@@ -25,8 +25,8 @@ export function ReachSection({ reach }: { readonly reach: Reach }) {
       />
       {charts.length > 0 && (
         <p>
-          In the statecharts below, <b class="taken">green</b> means that a server has taken the
-          transition or has been in the state, and <b class="untaken">dashed red</b> that none has.
+          In the statecharts below, <b class="taken">green</b> means that a server took the
+          transition or was in the state, and <b class="untaken">dashed red</b> that no server did.
           An <b class="partly">amber</b> arrow stands for several transitions, of which only some
           were taken.
         </p>
@@ -56,7 +56,7 @@ function picture(reach: ChartReach, name: string, shows: (state: string) => bool
   const rows = groups(untaken, ({ from }) => from).map(([from, ofState]) => ({
     cells: [
       from || "any state",
-      [...new Set(ofState.map(({ event }) => event || "at once"))].join(", "),
+      [...new Set(ofState.map(({ event }) => event || "immediately"))].join(", "),
     ],
   }));
 

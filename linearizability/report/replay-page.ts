@@ -41,7 +41,7 @@ export async function writeReplay(
     reject: false,
   });
 
-  const problem = "The servers' charts cannot be shown, because zoetrope explain has failed.";
+  const problem = "The servers' charts cannot be shown, because zoetrope explain failed.";
   return { isWritten: !failed, problem: failed ? problem : null };
 }
 

@@ -101,17 +101,17 @@ test("a violation is explained by the few operations that show it", async () => 
   const lines = narrative.trimEnd().split("\n");
   expect(lines.length).toBeLessThanOrEqual(12);
   expect(lines[0]).toBe("read after sync: stale read after sync.");
-  expect(narrative).toContain("← this answer is impossible");
+  expect(narrative).toContain("← this response is impossible");
   expect(narrative).toContain("kill-leader");
   // Each command is at the end of its line, so that it can be copied.
   expect(lines.at(-2)).toBe("Repeat the schedule: npm run faults -- --seed 1");
   const [judge, command] = lines.at(-1)!.split(": ");
-  expect(judge).toBe("Judge these operations alone");
+  expect(judge).toBe("Check these operations alone");
   expect(command).toMatch(/^npm run check:linearizability -- --black-box .*smallest.jsonl$/);
   expect(page).toContain(command);
 
   expect(narrative).toMatch(
-    /Server \d gave the answer marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
+    /Server \d sent the response marked above, at \d{4}-.*Z: see servers\/\d\/server.log/,
   );
 
   expect(alone!.history.operations.count).toBe(3);
@@ -144,7 +144,7 @@ test("a violation that is not visible in operations is explained without them", 
 
   expect(page).toContain("Violation of atomic broadcast: gap in a log");
   expect(page).not.toContain("The smallest history");
-  expect(narrative).toContain("No client has seen this");
+  expect(narrative).toContain("No client saw this");
   expect(data["explanation"]).toMatchObject({ smallest: [] });
 });
 

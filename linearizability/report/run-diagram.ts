@@ -68,7 +68,7 @@ export function drawingOf({ history }: Judgement, explanation: Explanation): Dra
       place: placeOf(op),
       labels: [
         describeRequest(operations, op),
-        answered ? describeAnswer(operations, op) : "→ no answer",
+        answered ? describeAnswer(operations, op) : "→ no response",
         [zxid, server].filter((part) => part !== "").join(" · "),
       ],
       remark: op === culpritOf(violation) ? verdictOf(operations, violation) : undefined,

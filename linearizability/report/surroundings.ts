@@ -57,7 +57,7 @@ function happeningsIn(history: History): Happening[] {
 function when({ from, to }: Happening, moment: number): string {
   if (from > moment) return `${seconds(from - moment)} later`;
   if (to < moment) return `${seconds(moment - to)} before`;
-  return to === from ? "at the same moment" : "going on at the time";
+  return to === from ? "at the same moment" : "in progress at the time";
 }
 
 function seconds(us: number): string {

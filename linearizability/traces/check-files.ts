@@ -20,7 +20,7 @@ export function printTraceRules(): void {
  */
 export function checkTraceFiles(files: readonly string[]): number {
   if (files.length === 0)
-    throw new UsageError("No file is given. Name the trace files of the servers.");
+    throw new UsageError("No file was given. Name the trace files of the servers.");
   const missing = files.find((file) => !existsSync(file));
   if (missing !== undefined) throw new UsageError(`There is no file ${missing}.`);
 

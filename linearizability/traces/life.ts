@@ -323,7 +323,7 @@ export class Life implements LinkOwner {
           ({ sid }) => sid === chart.context["successor"],
         );
         if (successor === undefined || successor.acked <= this.disk.lastLogged) {
-          missing("the successor's ACK of a txn that this server has not logged");
+          missing("the successor's ACK of a transaction that this server has not logged");
         }
         return;
       }

@@ -119,7 +119,7 @@ function printStory(
   originMs: number,
 ): void {
   if (told.length === 0) {
-    say("This violation names no request and no txn that a recorded step has handled.");
+    say("This violation names no request or transaction that a recorded step handled.");
     return;
   }
 
@@ -131,7 +131,7 @@ function printStory(
   );
 
   if (culprit === undefined) {
-    say("No step is marked, because the violation is no single response, event or crash.");
+    say("No step is marked, because the violation is not a single response, event or crash.");
   } else if (culprit.culprit === undefined) {
     say(`Step ${nameOfStep(culprit)} (✗) applied the change whose event is missing.`);
   } else {
@@ -142,7 +142,7 @@ function printStory(
   }
 
   say(
-    "The cause may be in an earlier step, such as the one in which the leader made the txn.",
+    "The cause may be in an earlier step, such as the one where the leader made the transaction.",
     `--inspect stops a debugger before step ${nameOfStep(culprit ?? told[0]!)}. ` +
       "For another one, add --step NAME.",
   );
@@ -170,7 +170,7 @@ function printDivergence(
     "",
     ...describeDivergence(divergence, context.originMs),
     "",
-    ...(concerns ? ["This turn handles a request or the txn of the violation."] : []),
+    ...(concerns ? ["This turn handles a request or the transaction of the violation."] : []),
     "Nothing is known beyond this turn, because the later inputs were reactions to the recorded " +
       "effects. Only a new fault run can show whether the violation is gone.",
   );

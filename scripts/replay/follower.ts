@@ -211,7 +211,7 @@ export class Follower {
 
     // A client may send requests right behind its handshake, before it has the response.
     if (kind.startsWith("receives a handshake")) this.#sessions.set(socket, sessionId!);
-    if (kind === "sends the answer to a handshake") {
+    if (kind === "sends the response to a handshake") {
       this.#sessions.set(socket, sessionId!);
       this.#peers.set(socket, `session ${formatSessionId(sessionId!)}`);
     } else if (/^receives (FOLLOWER|OBSERVER)INFO /.test(kind)) {

@@ -5,10 +5,10 @@ import "./transitions.ts";
 
 const command = commandLine(
   "npm run replay --",
-  `Runs the servers of a fault run again in this process, on the inputs that they have recorded. It
+  `Runs the servers of a fault run again in this process, on the inputs that they recorded. It
   prints the steps that led to the first violation of the run's report, with the transitions of the
   charts and their source lines. If you have changed the code since the run, it prints the first
-  step whose effects differ. Of a run without a violation, it only compares the effects.
+  step whose effects differ. For a run without a violation, it only compares the effects.
 
   Exit code: 0 all effects are the recorded ones, 1 they differ, 2 the run cannot be replayed.`,
 )

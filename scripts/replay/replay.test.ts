@@ -162,7 +162,7 @@ test("a write is followed through all servers, and its transitions are linked", 
   );
 
   const { stdout } = await replayCommand(copy);
-  expect(stdout).toMatch(/receives setData.*sends PROPOSAL.*receives ACK.*sends the answer to/s);
+  expect(stdout).toMatch(/receives setData.*sends PROPOSAL.*receives ACK.*sends the response to/s);
   expect(stdout).toMatch(RegExp(`^✗ .* step ${operations.server[write]}\\.1\\.`, "m"));
   expect(stdout).toMatch(/at .*\(src\/server\/server\.ts:\d+/);
 

@@ -69,7 +69,7 @@ export function storyOf(subject: Subject, told: readonly Told[], originMs: numbe
   const section = (title: string, topic: Topic): string[] => {
     const steps = told.filter(({ topics }) => topics.has(topic));
     if (steps.length > 0) return ["", title, ...steps.flatMap(tell)];
-    return topic === "other" ? [] : ["", title, "  No recorded server has received this request."];
+    return topic === "other" ? [] : ["", title, "  No recorded server received this request."];
   };
 
   return [
@@ -77,7 +77,7 @@ export function storyOf(subject: Subject, told: readonly Told[], originMs: numbe
       const role = request.isMarked ? "The marked request" : "A related request";
       return section(`${role}, ${request.text}`, request);
     }),
-    ...section("The txn, the watch event or the crash in question", "other"),
+    ...section("The transaction, watch event or crash in question", "other"),
   ];
 }
 

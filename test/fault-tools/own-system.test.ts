@@ -85,7 +85,7 @@ test("after a start has failed, no other server is stopped", async () => {
   for await (const line of running) {
     if (line.includes("heal: no more faults")) running.kill("SIGINT");
   }
-  expect((await running).all).toMatch(/"start" of server .* has failed: .*: no such unit/);
+  expect((await running).all).toMatch(/"start" of server .* failed: .*: no such unit/);
   expect(ensemble.running).toHaveLength(2);
 });
 
@@ -145,13 +145,13 @@ test.skipIf(referenceClassPath === null)(
 
 test("if the servers never serve, the run leaves a record, and its report says why", async () => {
   const run = await faults("--command=exit 3 # {config}", "--tier=standard", "--out=dead");
-  expect(run.all).toContain("The run failed: The servers did not begin to serve clients");
+  expect(run.all).toContain("The run failed: The servers did not start serving clients");
   expect(run.exitCode).toBe(0);
   expect(newestRuns(join(folder, "dead"))).toHaveLength(1);
 
   const { all, exitCode } = await check("--under=dead");
-  expect(all).toContain("NO VERDICT, run failed: The servers did not begin to serve clients");
-  expect(all).toContain("Server 1 ended by itself (exit code 3)");
+  expect(all).toContain("NO VERDICT, run failed: The servers did not start serving clients");
+  expect(all).toContain("Server 1 exited unexpectedly (exit code 3)");
   expect(all).toMatch(/^report: .*index.html\nverdict: unknown, run failed$/m);
   expect(exitCode).toBe(2);
 });

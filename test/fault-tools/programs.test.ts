@@ -151,7 +151,7 @@ test("a program that fails makes the check fail, although the servers did well",
 
   const { stdout, exitCode } = await check("exit");
   expect(stdout).toContain("1 operation: 1 ok");
-  expect(stdout).toMatch(/only legal answers.\nThe program FAILED with exit code 7.$/);
+  expect(stdout).toMatch(/only legal responses.\nThe program FAILED with exit code 7.$/);
   expect(exitCode).toBe(3);
 });
 
@@ -159,7 +159,7 @@ test("a program that only connects is no evidence", async () => {
   await faults("empty", `--run=${CLI} whoami`, "--servers=1");
 
   const { stdout, exitCode } = await check("empty");
-  expect(stdout).toContain("has not read or written any znode");
+  expect(stdout).toContain("did not read or write any znode");
   expect(exitCode).toBe(2);
 });
 
@@ -177,8 +177,8 @@ test("the guide's naive lock breaks under the default faults, and the corrected 
   };
   const [naive, correct] = await Promise.all(["naive", "correct"].map(outcomeOf));
 
-  expect(naive).toMatch(/no answer to create \/lock.*which took effect.*The program FAILED/s);
-  expect(correct).toMatch(/expired sessions +[1-9].*only legal answers.\nThe program passed/s);
+  expect(naive).toMatch(/no response to create \/lock.*which took effect.*The program FAILED/s);
+  expect(correct).toMatch(/expired sessions +[1-9].*only legal responses.\nThe program passed/s);
 });
 
 test("a program that ends before its sessions were expired has not passed", async () => {

@@ -200,7 +200,7 @@ describe.skipIf(executablePath === "")("an ensemble's pages (need chromium)", ()
     others[0]?.stop();
     await others[0]?.ended;
     await page
-      .getByText(`${admin[0]} does not answer. Reload this page when the server runs again.`)
+      .getByText(`${admin[0]} does not respond. Reload this page when the server runs again.`)
       .waitFor();
     // The others see that its connections have ended.
     await expect

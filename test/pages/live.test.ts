@@ -92,9 +92,9 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await zk.close();
       server.stop();
       await server.ended;
-      await page.getByText("No server answers.").waitFor();
+      await page.getByText("No server responds.").waitFor();
       await page.getByRole("tab", { name: "Charts" }).click();
-      expect(await page.locator(".columns").getByText("The server does not answer.").count()).toBe(
+      expect(await page.locator(".columns").getByText("The server does not respond.").count()).toBe(
         2,
       );
       expect(await page.getByText(/No client|data is still/).count()).toBe(0);

@@ -88,7 +88,7 @@ async function runTurn(
 
   if (tally.errors > 0) {
     throw new Error(
-      `${tally.errors} requests of the load were answered with an error, the first with the ` +
+      `${tally.errors} requests of the load returned an error, the first with the ` +
         `ZooKeeper error code ${tally.firstError}`,
     );
   }

@@ -56,7 +56,7 @@ export function undiagnosed({ operations }: History, { partition, op, order }: S
     rule: "search",
     anomaly: "no legal order",
     summary:
-      `No order of the operations on ${partition.name} explains all answers: ${what} is ` +
+      `No order of the operations on ${partition.name} explains all responses: ${what} is ` +
       "impossible at every position. The checker cannot tell which guarantee is broken.",
     alternatives: ["C1 linearizable writes", "C2 FIFO client order", "C5 durability", "C8 sync"],
     ops: [...(op < 0 ? [] : [op]), ...order.filter((i) => i >= 0).slice(-2)],
@@ -115,7 +115,7 @@ export function diagnose(history: History, stuck: Stuck): Violation {
   // A node that has gone too early may show only later, as an impossible answer about another one.
   const isIndirect = anomaly === NAMES.vanishes[1] && !evidence.missed?.owner;
   const cause = isIndirect
-    ? " All answers can be explained if an ephemeral node was deleted before its session ended."
+    ? " All responses can be explained if an ephemeral node was deleted before its session ended."
     : "";
 
   return {

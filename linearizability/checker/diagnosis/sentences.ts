@@ -89,8 +89,7 @@ class Narrator {
     const { outcome, err, invoked, completed, op } = this.#operations;
     const { culprit, shown, aspect } = this.#evidence;
     if (aspect !== "value" && aspect !== "present") return null;
-    if (shown === null)
-      return op[culprit] === Op.getData ? "no request has written that value" : null;
+    if (shown === null) return op[culprit] === Op.getData ? "no request wrote that value" : null;
 
     const write = `${this.#client(shown.op)}'s ${describeRequest(this.#operations, shown.op)}`;
     if (outcome[shown.op] === Outcome.fail) {
@@ -127,13 +126,13 @@ class Narrator {
       }
 
       default:
-        return ["", `according to the earlier answers, the last change was that ${wrote}`];
+        return ["", `according to the earlier responses, the last change was that ${wrote}`];
     }
   }
 
   /** How the missed write relates to the one that was seen. */
   #relation(missed: Effect, seen: Effect): string {
-    if (seen.path === missed.path) return ", and no later write explains this answer";
+    if (seen.path === missed.path) return ", and no later write explains this response";
     if (seen.op === missed.op) return " in the same multi";
     if (this.#areOfOneClient(seen.op, missed.op)) return ` before ${seen.path}`;
     return ` before ${this.#client(seen.op)} changed ${seen.path}`;

@@ -51,7 +51,7 @@ function describeWholeRequest(operations: Operations, i: number): string {
     case Op.setWatches:
       return name;
     case Op.auth:
-      return `log in with ${operations.extra[i]!.login!.scheme}`;
+      return `authenticate with ${operations.extra[i]!.login!.scheme}`;
     case Op.other:
       return operations.extra[i]!.name!;
     case Op.addWatch:

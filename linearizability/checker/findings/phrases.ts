@@ -47,7 +47,7 @@ export function did(operations: Operations, i: number): string {
   const path = operations.path[i]!;
   const own = `its ${request(operations, i)}`;
 
-  if (operations.outcome[i] === Outcome.info) return `got no answer to ${own}`;
+  if (operations.outcome[i] === Outcome.info) return `got no response to ${own}`;
   if (isRead(op) && operations.err[i] === "NONODE") return `was told that ${path} does not exist`;
   if (operations.outcome[i] === Outcome.fail) return `got ${operations.err[i]} for ${own}`;
 
@@ -55,7 +55,7 @@ export function did(operations: Operations, i: number): string {
   if (op === Op.getData) return `read ${quote(operations.data[i]!)} from ${path}`;
   if (op === Op.exists) return `was told that ${path} exists`;
   if (op === Op.getChildren) return `was told that ${path} has the children ${answer}`;
-  return isRead(op) ? `got the answer ${answer} to ${own}` : `was told that ${own} had succeeded`;
+  return isRead(op) ? `got the response ${answer} to ${own}` : `was told that ${own} had succeeded`;
 }
 
 /** `Client 3 read "5" from /a`, to begin a sentence. */

@@ -63,7 +63,7 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "FIFO client order",
     unit: "operations",
     statement:
-      "A session's requests take effect and are answered in the order in which they were sent.",
+      "A session's requests take effect and get responses in the order in which they were sent.",
   },
   {
     ids: "C3",
@@ -106,7 +106,7 @@ export const DOCUMENTED: readonly Guarantee[] = [
     needs: "zxids",
     statement:
       "A watch gets one event of the right type for its change, in order, " +
-      "and before any answer that shows the change.",
+      "and before any response that shows the change.",
   },
   {
     ids: "C11",
@@ -114,8 +114,8 @@ export const DOCUMENTED: readonly Guarantee[] = [
     unit: "ACL decisions",
     needs: "settings",
     statement:
-      "A request is rejected exactly if an ACL forbids it, getACL shows the ACL that was set, " +
-      "and no client gets an event about a znode that it may not read.",
+      "A request is rejected if and only if an ACL forbids it, getACL shows the ACL that was " +
+      "set, and no client gets an event about a znode that it may not read.",
   },
   {
     ids: "S4 S5",
@@ -151,7 +151,7 @@ export const DOCUMENTED: readonly Guarantee[] = [
     name: "recovery",
     unit: "servers",
     statement:
-      "No server crashes or exits by itself. After the faults, all servers " +
+      "No server crashes or exits on its own. After the faults, all servers " +
       "serve clients and catch up.",
   },
 ];
@@ -164,7 +164,7 @@ export const STRONGER: readonly Guarantee[] = [
     unit: "syncs",
     needs: "zxids",
     statement:
-      "A server has caught up when it answers a sync, " +
+      "A server has caught up when it responds to a sync, " +
       "even if its leader has been replaced and does not know it yet.",
   },
   {
@@ -172,7 +172,7 @@ export const STRONGER: readonly Guarantee[] = [
     name: "fenced connections",
     unit: "writes",
     needs: "logs",
-    statement: "After an answer on a new connection, no write from an older one takes effect.",
+    statement: "After a response on a new connection, no write from an older one takes effect.",
   },
   {
     ids: "P5 S9",
@@ -180,7 +180,7 @@ export const STRONGER: readonly Guarantee[] = [
     unit: "sessions",
     needs: "logs",
     statement:
-      "No answer makes the owner of an ephemeral node believe that its expired session is " +
+      "No response makes the owner of an ephemeral node believe that its expired session is " +
       "alive. No client is told of an expiry that is not committed.",
   },
   {

@@ -127,7 +127,7 @@ export interface Doubt {
     | "too little happened"
     | "incomplete logs"
     | "search too long"
-    | "not judged"
+    | "not checked"
     | "disagreement"
     | "tools failed";
   readonly summary: string;

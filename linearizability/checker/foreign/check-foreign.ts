@@ -91,7 +91,7 @@ export function checkForeign(
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
 
   if (!operations.some(({ outcome }) => outcome === "ok")) {
-    return { verdict: "unknown", ...counts, why: ["No operation in it has succeeded."] };
+    return { verdict: "unknown", ...counts, why: ["No operation in it succeeded."] };
   }
   if (invalid !== null) {
     const broken = { key: invalid.key, operations: invalid.keyOperations };
@@ -149,7 +149,7 @@ function explain({
   const order = search.order();
   const stuck = keyOperations[search.stuckAt];
   const lines = [
-    `${nameOf(key)}: no order of its ${keyOperations.length} operations explains all answers.`,
+    `${nameOf(key)}: no order of its ${keyOperations.length} operations explains all responses.`,
   ];
   if (stuck === undefined) return lines;
 

@@ -46,7 +46,7 @@ const REPORTED_AS: Readonly<
   WritesInOrder: [
     "C2 FIFO client order",
     "writes out of order",
-    "The servers executed a client's writes in another order than it had sent them.",
+    "The servers executed a client's writes in a different order than it sent them.",
   ],
   CloseIsFinal: [
     "S3 expiry is final",
@@ -67,7 +67,7 @@ const REPORTED_AS: Readonly<
   ConnectedMeansAlive: [
     "P5 a lock has one holder",
     "client believes in an expired session",
-    "A session expired so soon after an answer that its client still relied on its locks.",
+    "A session expired so soon after a response that its client still relied on its locks.",
   ],
 };
 
@@ -254,11 +254,11 @@ class SessionViews {
       `Client ${operations.proc[i]} sent its ${request(operations, i)} at ` +
       `${seconds(operations.invoked[i]!)} on connection ${operations.conn[i]}`;
     if (operations.zxid[i]! > 0)
-      return `${asked}, and was answered at ${hex(operations.zxid[i]!)}.`;
+      return `${asked}, and got a response at ${hex(operations.zxid[i]!)}.`;
 
     const txn =
       row === undefined ? "" : ` It became transaction ${hex(this.#timeline.zxids[row]!)}.`;
-    return `${asked}, and got no answer.${txn}`;
+    return `${asked}, and got no response.${txn}`;
   }
 
   describeEnd(i: number): string[] {
@@ -339,7 +339,7 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
     findings.add({
       property: "C6 reads return only written values",
       rule: RULE,
-      anomaly: "answer shows an uncommitted transaction",
+      anomaly: "response shows an uncommitted transaction",
       summary:
         `${clientDid(operations, i)}, in ${stateAt(seenZxid)}. But that transaction was never ` +
         `committed: its epoch ends with ${hex(committedZxid)}.`,

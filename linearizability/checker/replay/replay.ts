@@ -233,9 +233,9 @@ function checkPartialHistory(
   if (vanished.length === 0) return [];
   const others = vanished.length > 1 ? ` ${vanished.length - 1} more znodes are gone too.` : "";
   const summary =
-    `${vanished[0]}${others} Either a client that was not recorded has deleted it, or the ` +
-    "servers have lost a write.";
-  return [{ reason: "not judged", summary, concerns: ["C5 durability"] }];
+    `${vanished[0]}${others} Either a client that was not recorded deleted it, or the ` +
+    "servers lost a write.";
+  return [{ reason: "not checked", summary, concerns: ["C5 durability"] }];
 }
 
 /** A session that outlives its recorded client may have gone on where it was not recorded. */
@@ -244,9 +244,9 @@ function doubtsAboutSessions(history: History, timeline: Timeline): Doubt[] {
   checkOverdueSessions(history, timeline, { localSessions: false, syncLimitMs: 0 }, found);
 
   return found.violations.slice(0, 1).map(({ summary, property }) => ({
-    reason: "not judged",
+    reason: "not checked",
     summary:
-      `${summary} Either the client has used a connection that was not ` +
+      `${summary} Either the client used a connection that was not ` +
       "recorded, or this is a violation.",
     concerns: [property],
   }));

@@ -24,7 +24,7 @@ const LOG_LINE = /^(\d{4}-\d\d-\d\dT\S+) +(.*)/;
 const MISMATCH = /^ERROR .*(?:digest mismatch|DIGEST_MISMATCH).*\bzxid=(0x[0-9a-f]+)/;
 
 /** A server has loaded its tree from its disk. */
-const LOADED = /^INFO +Snapshot and log are loaded/;
+const LOADED = /^INFO +Loaded the snapshot and the log/;
 
 /** A leader has sent the server with this id a snapshot, or the txns that it lacks. */
 const SYNCHRONIZED = /^INFO +synchronizing a learner sid=(\d+) plan=(\w+)/;

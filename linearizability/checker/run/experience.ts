@@ -242,8 +242,8 @@ export function describeExperience(experience: Experience): [label: string, text
 }
 
 export interface ProgramResult {
-  /** "undecided": the run cannot tell. "not judged": the program was started elsewhere. */
-  readonly result: "passed" | "failed" | "undecided" | "not judged";
+  /** "undecided": the run cannot tell. "not checked": the program was started elsewhere. */
+  readonly result: "passed" | "failed" | "undecided" | "not checked";
   readonly text: string;
 }
 
@@ -255,7 +255,7 @@ export function resultOfProgram(experience: Experience): ProgramResult {
   }
   if (ending === null) {
     const text = "The program was started elsewhere, so its result is not known.";
-    return { result: "not judged", text };
+    return { result: "not checked", text };
   }
 
   const doubt = doubtAbout(experience);
@@ -266,7 +266,8 @@ export function resultOfProgram(experience: Experience): ProgramResult {
   const passed = ending.startsWith("exit code 0")
     ? "The program passed, with exit code 0."
     : "The program reported no failure, and was still writing when the run stopped it.";
-  const text = missed.length === 0 ? passed : `${passed} It did not meet: ${missed.join(", ")}.`;
+  const text =
+    missed.length === 0 ? passed : `${passed} It did not encounter: ${missed.join(", ")}.`;
   return { result: "passed", text };
 }
 
@@ -345,5 +346,5 @@ function describeIncidents(incidents: readonly Incident[]): Experience["met"] {
 
 function describeIncident({ kind, session, detail, fate }: Incident): string {
   if (kind === "expired session") return `Session ${session} expired, and ${detail}.`;
-  return `Session ${session} got no answer to ${detail}${fate ? `, which ${fate}` : ""}.`;
+  return `Session ${session} got no response to ${detail}${fate ? `, which ${fate}` : ""}.`;
 }

@@ -161,18 +161,16 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
   const completed = figures.ok + figures.failed;
   const minCompleted = floors.completed ?? DEFAULT_MIN_COMPLETED;
   if (manifest.hasProgram && figures.operations === 0) {
-    addDoubt("The program has not read or written any znode.");
+    addDoubt("The program did not read or write any znode.");
     return doubts;
   }
   if (manifest.hasProgram && figures.faults === 0 && !manifest.nemeses.includes("none")) {
-    addDoubt(
-      "The program ended before the first fault. Let it work longer, or use --nemesis none.",
-    );
+    addDoubt("The program ended before the first fault. Let it run longer, or use --nemesis none.");
   }
 
   if (completed < minCompleted) {
     addDoubt(
-      `Only ${completed} operations were answered; a verdict needs at least ${minCompleted}.`,
+      `Only ${completed} operations got a response; a verdict needs at least ${minCompleted}.`,
     );
   }
 

@@ -15,7 +15,7 @@ import { RULES } from "../../traces/violation.ts";
 import type { Doubt, Violation } from "../findings/violation.ts";
 
 export interface TraceCheck {
-  readonly result: "accepted" | "refused" | "not judged";
+  readonly result: "accepted" | "refused" | "not checked";
   /** One sentence. */
   readonly summary: string;
   readonly violations: readonly Violation[];
@@ -32,7 +32,7 @@ export interface TraceCheck {
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
 
 /** The beginning of the finding about a crash (harness/processes/crashes.ts). */
-const CRASH = /^server (\d+) ended by itself/i;
+const CRASH = /^server (\d+) (?:exited unexpectedly|ended by itself)/i;
 
 /** If the files of a stopped server are changed, its next start cannot continue the trace. */
 const DAMAGES_FILES = /^(corrupt|wipe|roll-back|zxid-end)/;
@@ -67,7 +67,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   const violation: Violation = {
     property: "T1 traces follow the charts",
     rule: "traces",
-    anomaly: `trace refused: ${rule}`,
+    anomaly: `trace rejected: ${rule}`,
     summary: `${relative(folder, file)}, line ${line} breaks this rule: ${RULES[rule]}.`,
     expected,
     actual: found,
@@ -77,7 +77,7 @@ export function checkTracesOf(folder: string, manifest: RunManifest, history: Hi
   };
   return {
     result: "refused",
-    summary: `${counts}; refused by ${rule}`,
+    summary: `${counts}; rejected by ${rule}`,
     violations: [violation],
     taken,
     took,
@@ -93,7 +93,7 @@ export function faultThatChangedFiles({ faults }: History): Fault | undefined {
 
 /**
  * Reads the problems that `npm run faults` has recorded in its summary. Findings are violations: a
- * server ended by itself or did not come back, or clients did not get an answer. Mishaps are
+ * server exited unexpectedly or did not come back, or clients did not get an answer. Mishaps are
  * failures of the test tools, and only cast doubt on the run.
  */
 export function findingsOf(folder: string): { violations: Violation[]; doubts: Doubt[] } {
@@ -113,7 +113,7 @@ function violationOf(finding: string): Violation {
   return {
     property: "C7 servers catch up",
     rule: "the run",
-    anomaly: crashed === undefined ? "no fault explains it" : "server ended by itself",
+    anomaly: crashed === undefined ? "no fault explains it" : "server exited unexpectedly",
     summary: finding,
     ops: [],
     line: -1,
@@ -134,7 +134,7 @@ export function programOf(folder: string): Program | undefined {
 }
 
 function notJudged(why: string): TraceCheck {
-  return { result: "not judged", summary: why, violations: [], taken: new Map(), took: 0 };
+  return { result: "not checked", summary: why, violations: [], taken: new Map(), took: 0 };
 }
 
 function tracesIn(path: string): string[] {

@@ -171,7 +171,7 @@ export function describeUnreached(reach: Reach): [label: string, text: string][]
 
   const ofCharts: [string, string][] =
     subjects === null
-      ? [["charts", "not known, because no traces of the servers were judged"]]
+      ? [["charts", "not known, because no server traces were checked"]]
       : subjects.map(({ subject, charts }) => [subject, describeUntaken(charts)]);
   const rows: [string, string][] = [
     ["requests", missingRequests.join(", ")],

@@ -27,7 +27,7 @@ export function repliesOutOfOrder({ operations }: History): Violation[] {
         anomaly: "replies out of order",
         summary:
           `Client ${proc[i]} sent its ${request(operations, earlier)}, and then its ` +
-          `${request(operations, i)}. But the server answered the second request first.`,
+          `${request(operations, i)}. But the server responded to the second request first.`,
         ops: [i, earlier],
         line: completeLine[i]!,
         zxid: -1,

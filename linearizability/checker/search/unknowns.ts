@@ -31,8 +31,8 @@ export function doubtsAboutUnknowns(history: History, options: SearchOptions): D
     const summary =
       `The checker cannot tell whether the unanswered writes to ${written} took effect in the ` +
       "order of sending. That is promised only on one connection, so record the field conn, and " +
-      "count it up after each CONNECTIONLOSS.";
-    doubts.push({ reason: "not judged", summary, concerns: ["C2 FIFO client order"] });
+      "increment it after each CONNECTIONLOSS.";
+    doubts.push({ reason: "not checked", summary, concerns: ["C2 FIFO client order"] });
   }
 
   // The recorder of this project notes all changes of a connection, and the replay judges by those
@@ -46,7 +46,7 @@ export function doubtsAboutUnknowns(history: History, options: SearchOptions): D
       "session had expired. Without the servers' logs, the checker cannot tell whether the " +
       "session had really expired.";
     const concerns = ["S4 a close deletes exactly the session's ephemerals"] as const;
-    doubts.push({ reason: "not judged", summary, concerns });
+    doubts.push({ reason: "not checked", summary, concerns });
   }
 
   return doubts;

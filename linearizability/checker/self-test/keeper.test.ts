@@ -216,12 +216,12 @@ describe("without logs", () => {
       .ordinary({ op: "exists", args: { path: "/a/b" } })
       .ordinary({ op: "getChildren", args: { path: "/a" } });
 
-  test("the writes whose answers do not tell their effect are counted as left out", () => {
+  test("the writes whose responses do not tell their effect are counted as left out", () => {
     const { verdict, caveats } = scenario().judge({ hasLogs: false });
 
     expect(verdict).toBe("valid");
     expect(caveats.map(({ leftOut }) => leftOut)).toContainEqual(
-      expect.stringContaining("1 write whose answers do not say what they changed"),
+      expect.stringContaining("1 write whose responses do not say what they changed"),
     );
   });
 

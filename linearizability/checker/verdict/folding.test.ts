@@ -42,8 +42,8 @@ function crashOf(server: number): Violation {
   return {
     property: "C7 servers catch up",
     rule: "the run",
-    anomaly: "server ended by itself",
-    summary: `Server ${server} ended by itself (exit code 1).`,
+    anomaly: "server exited unexpectedly",
+    summary: `Server ${server} exited unexpectedly (exit code 1).`,
     crashedServer: server,
     ops: [],
     line: -1,
@@ -60,10 +60,10 @@ test("all that shows the same lost txns is folded below the lost write", () => {
 
   expect(anomaliesOf(groups.map(({ first }) => first))).toEqual(["lost write"]);
   expect(anomaliesOf(groups[0]!.consequences)).toEqual([
-    "lost refusal",
+    "lost rejection",
     "read of what was never written",
     "session without a transaction",
-    "answer shows an uncommitted transaction",
+    "response shows an uncommitted transaction",
   ]);
 });
 
@@ -89,7 +89,7 @@ test("a crash is at most a probable consequence, and only on a server with the l
 
   expect(describeFolds(evidence, groups[0]!).slice(-2)).toEqual([
     "These probably follow from it, but the record does not prove that:",
-    "  - Server 3 ended by itself (exit code 1).",
+    "  - Server 3 exited unexpectedly (exit code 1).",
   ]);
   expect(groups[1]!.first).toEqual(crashOf(1));
 });

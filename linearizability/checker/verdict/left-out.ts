@@ -73,7 +73,7 @@ export function leftOutOf(
 const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
   refusal: (count) => ({
     concerns: ["C1 linearizable writes", "C11 ACLs decide access"],
-    leftOut: `${counted(count, "refusal")} by ACLs, quotas or limits that are not known here`,
+    leftOut: `${counted(count, "rejection")} by ACLs, quotas or limits that are not known here`,
   }),
   "config watch": watchesThat("on /zookeeper/config"),
   "forbidden watch": watchesThat("on znodes whose ACL may hide their events"),
@@ -81,7 +81,7 @@ const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Cavea
   "partly removed watch": watchesThat("of which only a part was removed"),
   "subtree read": (count) => ({
     concerns: ["C6 reads return only written values"],
-    leftOut: `${counted(count, "read")} of whole subtrees`,
+    leftOut: `${counted(count, "read")} of entire subtrees`,
   }),
   "quota usage": (count) => ({
     concerns: ["C6 reads return only written values"],
@@ -89,7 +89,7 @@ const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Cavea
   }),
   "write of Keeper": (count) => ({
     concerns: OF_SEARCH,
-    leftOut: `${counted(count, "write")} whose answers do not say what they changed (no logs)`,
+    leftOut: `${counted(count, "write")} whose responses do not say what they changed (no logs)`,
   }),
 };
 
@@ -114,9 +114,9 @@ function eventsWithoutWatch({ replay }: Checks): Doubt[] {
   if (count === 0) return [];
 
   const summary =
-    `No recorded watch explains ${counted(count, "event")}, but the history may lack that watch. ` +
+    `No recorded watch explains ${counted(count, "event")}, but the history may omit that watch. ` +
     "Record the arguments of each setWatches.";
-  return [{ reason: "not judged", summary, concerns: OF_WATCHES }];
+  return [{ reason: "not checked", summary, concerns: OF_WATCHES }];
 }
 
 /** The requests that no rule speaks of, counted by their names. */
@@ -167,16 +167,16 @@ function leftOutByAlgorithms(
   if (ofKeeper > 0 && replay === null) {
     const summary =
       `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, and the znodes that they ` +
-      "may have changed. They can be judged only if every answer has its zxid.";
-    doubts.push({ reason: "not judged", summary });
+      "may have changed. They can be checked only if every response has its zxid.";
+    doubts.push({ reason: "not checked", summary });
     return { doubts, caveats: [] };
   }
 
   if (!hasAllWrites(history) && replay === null) {
     const summary =
       "The header says that the tree did not begin empty, or that others write to it. Such a " +
-      "history can be judged only if every answer has its zxid.";
-    doubts.push({ reason: "not judged", summary, concerns: OF_SEARCH });
+      "history can be checked only if every response has its zxid.";
+    doubts.push({ reason: "not checked", summary, concerns: OF_SEARCH });
   }
 
   const skipped = [...new Set(search?.skipped)].slice(0, MAX_NAMED);
@@ -200,22 +200,22 @@ function leftOutByAlgorithms(
   const { zxid } = history.operations;
   if (!ignoresZxids && countOf(history.operations, (i) => zxid[i]! > 0) > 0) {
     const concerns = ["C1 linearizable writes", "C4 single system image"] as const;
-    caveats.push({ concerns, leftOut: "the order of the zxids (some answers lack theirs)" });
+    caveats.push({ concerns, leftOut: "the order of the zxids (some responses have none)" });
   }
 
   for (const why of skipped) {
     const summary =
       `Some znodes are left out, because ${why}. ` +
       'Record them from their creation on, or write "beginsEmpty":false into the header.';
-    doubts.push({ reason: "not judged", summary, concerns: OF_SEARCH });
+    doubts.push({ reason: "not checked", summary, concerns: OF_SEARCH });
   }
 
   for (const { concerns, leftOut } of onlyWithZxids(history)) {
     if (ignoresZxids) {
       caveats.push({ concerns, leftOut: `${leftOut} (zxids are ignored)` });
     } else {
-      const summary = `Left out: ${leftOut}. They can be judged only if every answer has its zxid.`;
-      doubts.push({ reason: "not judged", summary, concerns });
+      const summary = `Left out: ${leftOut}. Checking them requires a zxid in every response.`;
+      doubts.push({ reason: "not checked", summary, concerns });
     }
   }
   return { doubts, caveats };

@@ -6,8 +6,8 @@ import { lowerBound, type MergedLog } from "../replay/logs/merged-log.ts";
 /** These anomalies say no more than that the txn at their zxid is not in the merged log. */
 const OF_A_MISSING_TXN: readonly string[] = [
   "lost write",
-  "lost refusal",
-  "answer shows an uncommitted transaction",
+  "lost rejection",
+  "response shows an uncommitted transaction",
   "session without a transaction",
   "expired without a close",
 ];

@@ -103,7 +103,9 @@ export function programResultOf(judgement: Judgement): string[] {
   const output = experience.failure?.output.map((line) => `  ${line}`) ?? [];
   const advice = adviceFor(experience);
   return [
-    ...(moments.length > 0 ? ["", "What the program met before it ended:", ...moments] : []),
+    ...(moments.length > 0
+      ? ["", "What the program encountered before it ended:", ...moments]
+      : []),
     ...(output.length > 0 ? ["", "The program's last output:", ...output] : []),
     ...(advice.length > 0 ? ["", ...advice] : []),
     "",

@@ -102,7 +102,7 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
     zxids: replay !== null,
     logs: replay !== null && logs !== null,
     settings: replay !== null && logs !== null && judgement.manifest.access !== undefined,
-    traces: traces !== null && traces.result !== "not judged",
+    traces: traces !== null && traces.result !== "not checked",
   };
   const doubt = doubts.find(({ concerns }) => concerns !== undefined && isConcerned(concerns));
   const leftOut = caveats.filter(({ concerns }) => isConcerned(concerns));
@@ -232,7 +232,7 @@ function syncsOf(
 
 /** The verdict in a few words, to stand beside the result of a program. */
 export function describeServers({ verdict, violations, doubts }: Judgement): string {
-  if (verdict === "valid") return "The servers gave only legal answers.";
+  if (verdict === "valid") return "The servers gave only legal responses.";
   if (verdict === "violation") return `The servers BROKE a guarantee: ${titleOf(violations[0]!)}.`;
-  return `The servers were not judged. ${doubts[0]!.summary}`;
+  return `There is no verdict on the servers. ${doubts[0]!.summary}`;
 }

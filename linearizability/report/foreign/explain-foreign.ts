@@ -58,14 +58,14 @@ export function explainForeign(
         `time, process ${wrong.process} finds ${found} here.`
       : `After these ${search.order().length} operations, in this order ` +
         "or any other that respects real time, a correct system cannot " +
-        `answer ${describeRequest(wrong)} ${describeAnswer(wrong)}.`;
+        `produce ${describeRequest(wrong)} ${describeAnswer(wrong)}.`;
 
   const kvRemark =
     model === "kv"
       ? " (the values that were read are shown without what other operations appended)"
       : "";
   const narrative = [
-    `linearizability: no order explains all answers of ${nameOf(key)}.`,
+    `linearizability: no order explains all responses of ${nameOf(key)}.`,
     `These ${smallest.length} operations are enough to show the violation${kvRemark}. ` +
       `The numbers are lines of ${file}:`,
     ...listOperations(smallest, culprit),
@@ -84,7 +84,7 @@ function expectedOf(wrong: ForeignOperation, found: string): string {
 
 function listOperations(smallest: readonly ForeignOperation[], culprit: number): string[] {
   const lines = smallest.map((one, i) => {
-    const mark = i === culprit ? "  ← this answer is impossible" : "";
+    const mark = i === culprit ? "  ← this response is impossible" : "";
     return (
       `${linesOf(one).padStart(12)}  process ${one.process}  ${describeRequest(one)} ` +
       `${describeAnswer(one)}${mark}`

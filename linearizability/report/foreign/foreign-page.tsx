@@ -47,8 +47,8 @@ export function foreignPage(
   const own = broken.operations;
 
   const about =
-    `${file}, judged as ${model === "kv" ? "a key-value store" : "a register"}, ` +
-    "each key by itself. Reads without an answer, and operations that failed, are left out.";
+    `${file}, checked as ${model === "kv" ? "a key-value store" : "a register"}, ` +
+    "each key separately. Failed operations and reads without a response are left out.";
   const kvRemark =
     model === "kv"
       ? " The values that were read are shown without what other operations appended."

@@ -66,7 +66,7 @@ test("a stale read of a register is reported with the actual and the expected va
   expect(page).toContain(`class="bar ok culprit"`);
   expect(narrative.length).toBeLessThanOrEqual(10);
   expect(narrative.join("\n")).toMatch(
-    /10–11 {2}process 3 {2}read → 3 {2}← this answer is impossible/,
+    /10–11 {2}process 3 {2}read → 3 {2}← this response is impossible/,
   );
 
   expect(data.explanation.smallest.map(({ is }) => is)).toEqual([

@@ -35,7 +35,7 @@ export async function writeForeignReport(
   const command =
     `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
     relative(process.cwd(), smallest);
-  const narrative = [...explanation.narrative, `Judge these operations alone: ${command}`];
+  const narrative = [...explanation.narrative, `Check these operations alone: ${command}`];
 
   const page = join(folder, PAGE_FILE);
   const { foreignPage } = await import("./foreign-page.tsx");

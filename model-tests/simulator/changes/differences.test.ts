@@ -76,10 +76,10 @@ test("all that the servers send in a run without faults is decoded", () => {
 });
 
 test("a wrong answer is told by its field, with the state and the request that led to it", () => {
-  const now = edited({ "sends the answer to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE) });
+  const now = edited({ "sends the response to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE) });
   const [difference, ...others] = differencesBetween(before, now).differences;
 
-  expect(difference!.kind).toBe("sends the answer to a handshake, with other values in timeOut");
+  expect(difference!.kind).toBe("sends the response to a handshake, with other values in timeOut");
   expect(difference!.lines.at(-1)).toMatch(/timeOut was \d+, and is now \d+\.$/);
   expect(difference!.story.join("\n")).toMatch(/peer is in (lead|follow)ing/);
   expect(others).toEqual([]);
@@ -111,7 +111,7 @@ test("a timer with another name is no difference", () => {
 test("other bytes in an early packet do not hide a later difference", () => {
   const now = edited({
     "sends LEADERINFO": flipByte(16),
-    "sends the answer to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE),
+    "sends the response to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE),
   });
   const { differences, haveParted } = differencesBetween(before, now);
 
@@ -122,7 +122,7 @@ test("other bytes in an early packet do not hide a later difference", () => {
 test("after a missing packet, the rest of the run is not compared", () => {
   const now = edited({
     "sends LEADERINFO": () => [],
-    "sends the answer to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE),
+    "sends the response to a handshake": flipByte(TIMEOUT_IN_HANDSHAKE),
   });
   const { differences, haveParted } = differencesBetween(before, now);
 

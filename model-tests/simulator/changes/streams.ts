@@ -20,7 +20,7 @@ import { readAnswer, readRequest } from "../oracle/messages.ts";
 
 /** A packet, a request or an answer. */
 interface Message {
-  /** Such as "PROPOSAL" or "the answer to getData". */
+  /** Such as "PROPOSAL" or "the response to getData". */
   readonly name: string;
   readonly content: object;
 
@@ -125,7 +125,7 @@ function clientDecoders(): [Decode, Decode] {
     const opcode = opcodes.get(xid)!;
     const body = readAnswer(opcode, err, reader) ?? { isMalformed: true };
     const content = { xid, err, zxid, ...(typeof body === "object" && body) };
-    return { name: `the answer to ${opName(opcode)}`, content, isRoutine: xid === Xid.ping };
+    return { name: `the response to ${opName(opcode)}`, content, isRoutine: xid === Xid.ping };
   };
 
   return [
@@ -134,7 +134,10 @@ function clientDecoders(): [Decode, Decode] {
       request,
     ),
     frameDecoder(
-      (reader) => ({ name: "the answer to a handshake", content: R.ConnectResponse.read(reader) }),
+      (reader) => ({
+        name: "the response to a handshake",
+        content: R.ConnectResponse.read(reader),
+      }),
       answer,
     ),
   ];

@@ -76,7 +76,7 @@ export function backgroundOf(
     .findLast((op) => !isOwnCause && mayHaveLeftEffect(operations, op, i, subject));
   if (failed !== undefined) {
     text +=
-      ` Also before that answer, ${clientsRequest(operations, failed)} failed with ` +
+      ` Also before that response, ${clientsRequest(operations, failed)} failed with ` +
       `${operations.err[failed]}, so it should have changed nothing.`;
   }
 

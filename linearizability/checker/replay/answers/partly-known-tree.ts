@@ -407,7 +407,7 @@ class PartialReplay {
       if (this.#removedByKeeper.has(above)) return;
     }
     this.#unjudged.vanished.push(
-      `${path} is gone, although no recorded request has deleted it. It came from ` +
+      `${path} is gone, although no recorded request deleted it. It came from ` +
         `${clientsRequest(operations, createdBy)}, and was missing at ` +
         `${clientsRequest(operations, op)}.`,
     );
@@ -449,7 +449,7 @@ class PartialReplay {
 
   #reportOutlived(path: string, close: Moment): void {
     const property = "S4 a close deletes exactly the session's ephemerals";
-    const text = `${path} still exists. But its session has ended with ${this.#describe(close)}`;
+    const text = `${path} still exists. But its session ended with ${this.#describe(close)}`;
     this.#add(path, property, "ephemeral outlives its session", text, close);
   }
 

@@ -140,8 +140,8 @@ export function blameKeeperRead(
       ? "wrong answer about a subtree"
       : "wrong answer to a filtered list or a check",
     summary:
-      `Client ${operations.proc[i]} sent its ${request(operations, i)}. The answer was: ` +
-      `${actual}. But the server answered from ${stateAt(zxid)}, so it should have been: ` +
+      `Client ${operations.proc[i]} sent its ${request(operations, i)}. The response was: ` +
+      `${actual}. But the server responded from ${stateAt(zxid)}, so it should have been: ` +
       `${expected}.`,
     expected,
     actual,
@@ -182,10 +182,10 @@ export function blameRead(
 
   // If the value or the existence is wrong, the Stat would only distract.
   const truth = contradictedFact(history, tree, i);
-  const state = `But the server answered from ${stateAt(zxid)}`;
+  const state = `But the server responded from ${stateAt(zxid)}`;
   const contradiction =
     truth === null
-      ? `${capitalized(clientsRequest(operations, i))} got the answer: ${actual}. ` +
+      ? `${capitalized(clientsRequest(operations, i))} got the response: ${actual}. ` +
         `${state}, so it should have been: ${expected}.`
       : `${clientDid(operations, i)}. ${state}, in which ${truth}.`;
 

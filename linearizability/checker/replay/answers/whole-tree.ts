@@ -481,7 +481,7 @@ class Replay {
 
     // A history need not record the results at all.
     if (operations.op[i] === Op.multi && results.length > 0 && results.length !== outcomes.length) {
-      const describe = (count: number) => `an answer with ${counted(count, "part")}`;
+      const describe = (count: number) => `a response with ${counted(count, "part")}`;
       this.#reportWrongWrite(i, describe(outcomes.length), describe(results.length), "C3");
       return;
     }
@@ -663,7 +663,7 @@ class Replay {
   ): void {
     const session = this.#history.operations.sessions.text(owner);
     const what = property.startsWith("S1")
-      ? `creates the session ${session}. But that session exists already`
+      ? `creates the session ${session}. But that session already exists`
       : `is a write of the session ${session}. But that session had already ended`;
 
     this.#findings.add({
@@ -758,7 +758,7 @@ class Replay {
 
     const err = operations.err[i]!;
     if (WRITE_ONLY_ERRORS.has(err)) {
-      this.#reportWrongRead(i, "an answer that a read can have", err);
+      this.#reportWrongRead(i, "a valid response to a read", err);
       return;
     }
 
@@ -852,8 +852,8 @@ class Replay {
 
     const shown = acl && op[i] === Op.getACL ? shownAcl(caller, acl) : undefined;
     const mayRead = acl === undefined || (shown === undefined ? may(caller, "read", acl) : !!shown);
-    if (!mayRead && err === "") report("read without permission", "NOAUTH", "an answer");
-    if (mayRead && err !== "") report("read wrongly rejected", "an answer", err);
+    if (!mayRead && err === "") report("read without permission", "NOAUTH", "a result");
+    if (mayRead && err !== "") report("read wrongly rejected", "a result", err);
     if (!shown || err !== "") return;
 
     const expected = describeAcl(shown);

@@ -32,7 +32,7 @@ const SYNC_FAILURES = {
   deposed: { property: "C9 linearizable sync", anomaly: `${STALE_READ} at a deposed leader` },
   behind: {
     property: "C9 linearizable sync",
-    anomaly: "sync answered before the server has caught up",
+    anomaly: "sync returned before the server caught up",
   },
 } as const;
 
@@ -86,7 +86,7 @@ function reportWriteOutOfOrder(
     rule: "6 real time",
     anomaly: "order against real time",
     summary:
-      `${clientDid(operations, i)}. Only after that answer, ` +
+      `${clientDid(operations, i)}. Only after that response, ` +
       `${clientsRequest(operations, later)} was sent. But the servers put that later write ` +
       `first (as transaction ${hex(orderedAt[later]!)}, before ${hex(orderedAt[i]!)}).`,
     ops: [i, later],
@@ -107,9 +107,9 @@ function reportAnswerFromFuture(
   findings.add({
     property: "C6 reads return only written values",
     rule: "6 real time",
-    anomaly: "answer from the future",
+    anomaly: "response from the future",
     summary:
-      `${clientDid(operations, i)}. By its zxid, that answer already includes ` +
+      `${clientDid(operations, i)}. By its zxid, that response already includes ` +
       `${clientsRequest(operations, later)} (transaction ${hex(orderedAt[later]!)}). But ` +
       "that write had not been sent yet.",
     ops: [i, later],
@@ -233,7 +233,7 @@ export function checkSync({ operations }: History, timeline: Timeline, findings:
         rule: "7 sync",
         summary:
           `Client ${operations.proc[i]} sent a sync, and then ${did(operations, i)}. But that ` +
-          `answer is out of date. Before the sync was sent, client ${operations.proc[missed]} ` +
+          `response is stale. Before the sync was sent, client ${operations.proc[missed]} ` +
           `${did(operations, missed)}. That was ${stateAt(orderedAt[missed]!)}, and the server ` +
           `had only reached ${hex(orderedAt[i]!)}.`,
         ops: [i, floor.sync, missed],
@@ -289,7 +289,7 @@ function reportSyncBehind(
     ...kind,
     rule: "7 sync",
     summary:
-      `Client ${operations.proc[i]} got the answer to a sync from a server that had only ` +
+      `Client ${operations.proc[i]} got the response to a sync from a server that had only ` +
       `reached transaction ${hex(orderedAt[i]!)}. But before the sync was sent, client ` +
       `${operations.proc[missed]} ${did(operations, missed)}, in ` +
       `${stateAt(orderedAt[missed]!)}. The server should have caught up first.`,

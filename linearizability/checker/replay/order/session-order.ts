@@ -69,8 +69,8 @@ export function checkSessionOrder(
     if (answered >= 0 && conn[answered] === conn[i] && completeLine[answered]! > completeLine[i]!) {
       const summary =
         `Client ${operations.proc[i]} sent its ${request(operations, answered)}, and then its ` +
-        `${request(operations, i)} on the same connection. But the server answered the second ` +
-        "request first.";
+        `${request(operations, i)} on the same connection. But the server responded to the ` +
+        "second request first.";
       report("C2 FIFO client order", "replies out of order", i, answered, summary);
     }
     client.answered = i;
@@ -78,7 +78,7 @@ export function checkSessionOrder(
     if (seen >= 0 && zxid[i]! < zxid[seen]!) {
       const summary =
         `${clientDid(operations, seen)}, in ${stateAt(zxid[seen]!)}. Later it ` +
-        `${did(operations, i)}. But that answer is from an older state, the one after ` +
+        `${did(operations, i)}. But that response is from an older state, the one after ` +
         `${hex(zxid[i]!)}: the client went back in time.`;
       report("C4 single system image", "zxid goes back", i, seen, summary);
     } else if (fate[i] === Fate.ordered && seen >= 0 && zxid[i] === zxid[seen]) {
@@ -141,7 +141,7 @@ export function checkSessionOrder(
       read >= 0
         ? `${clientDid(operations, read)}. But it sent the ${request(operations, write)} only ` +
           "after that read."
-        : `${clientDid(operations, seen)}. By its zxid, that answer already includes the ` +
+        : `${clientDid(operations, seen)}. By its zxid, that response already includes the ` +
           `client's ${request(operations, write)} (transaction ${hex(txnZxid)}). But the client ` +
           "sent that write only afterwards.";
     report("C2 FIFO client order", anomaly, read >= 0 ? read : seen, write, summary);
@@ -258,8 +258,8 @@ export function checkServersBehind({ operations, connections }: History, finding
       anomaly: "zxid goes back",
       summary:
         `Client ${operations.proc[i]} reconnected, and told the server that it had seen ` +
-        `transaction ${hex(seen)}. Then it ${did(operations, i)}. But that answer is from an ` +
-        `older state, the one after ${hex(zxid[i]!)}. A server that is behind must refuse the ` +
+        `transaction ${hex(seen)}. Then it ${did(operations, i)}. But that response is from an ` +
+        `older state, the one after ${hex(zxid[i]!)}. A server that is behind must reject the ` +
         "client.",
       ops: [i],
       line: completeLine[i]!,
@@ -285,8 +285,8 @@ export function checkBrokenConnections(
     findings.add({
       property: "C2 FIFO client order",
       rule: "8 session order",
-      anomaly: "answer that was not due",
-      summary: `Client ${proc} got an invalid answer from server ${server}. ${broken}.`,
+      anomaly: "response that was not due",
+      summary: `Client ${proc} got an invalid response from server ${server}. ${broken}.`,
       ops: due < operations.count ? [due] : [],
       line,
       zxid: -1,

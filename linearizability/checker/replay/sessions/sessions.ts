@@ -161,7 +161,7 @@ function describeMissing(verb: "creates" | "closes", orphan: Orphan | null): str
   if (orphan === null) return `no transaction in the servers' logs ${verb} that session`;
   return (
     `only the log of ${orphan.holders} ${verb} it, at ${formatZxid(orphan.zxid as Zxid)}. ` +
-    "The other servers went on without that transaction"
+    "The other servers continued without that transaction"
   );
 }
 
@@ -203,11 +203,11 @@ function checkReadsAfterEnd(
     findings.add({
       property: "S3 expiry is final",
       rule: "10 sessions",
-      anomaly: "answer after the session's end",
+      anomaly: "response after the session's end",
       summary:
         `${clientDid(operations, i)}, in ${stateAt(zxid)}. But its session ${name} had ` +
         `already ended with transaction ${formatZxid(end as Zxid)}, so the server should have ` +
-        "refused the request.",
+        "rejected the request.",
       ops: [i],
       line: operations.completeLine[i]!,
       zxid,
@@ -299,7 +299,7 @@ function checkEarlyExpiry(
   const hasExpired = closed >= 0 && timeline.op[closed]! < 0;
   if (!hasExpired || timeoutMs === 0 || history.startedAt === 0) return;
 
-  // An answer after the session's end is another violation, which is reported elsewhere.
+  // An response after the session's end is another violation, which is reported elsewhere.
   const at = txnTimeUs(history, timeline, closed);
   if (servedAt > at) return;
 
@@ -318,7 +318,7 @@ function checkEarlyExpiry(
   const cause =
     ledUs < timeoutMs * 1000
       ? `The leader's first transaction was only ${formatMs(ledUs)} old, and a new leader must ` +
-        "give each session its whole timeout."
+        "give each session its full timeout."
       : `The client's server ${operations.server[op]} was in contact with the leader in between.`;
 
   add(

@@ -244,7 +244,7 @@ class BlackBox {
       rule: "black box",
       anomaly: "phantom write",
       summary:
-        `${clientDid(operations, seenBy)}. The answer says that ${path} was ${what} by ` +
+        `${clientDid(operations, seenBy)}. The response says that ${path} was ${what} by ` +
         `transaction ${hex(zxid)}. But no recorded request can have done that.`,
       ops: [seenBy],
       line: operations.completeLine[seenBy]!,

@@ -195,7 +195,7 @@ class Resolver {
     this.#findings.add({
       property: "C1 linearizable writes",
       rule: "1 logs",
-      anomaly: "answered with another's zxid",
+      anomaly: "response with another write's zxid",
       summary:
         `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But in the servers' logs, ` +
         `${truth}.`,
@@ -214,16 +214,16 @@ class Resolver {
     const where =
       holders === undefined
         ? "No log has it"
-        : `Only ${holders} has it, and the other servers went on without it`;
+        : `Only ${holders} has it, and the other servers continued without it`;
 
     this.#findings.add({
       property: "C5 durability",
       rule: "1 logs",
-      // A lost refusal changed nothing, but it had a position in the order, so the txns after it
+      // A lost rejection changed nothing, but it had a position in the order, so the txns after it
       // may be lost too.
-      anomaly: wasRefused ? "lost refusal" : "lost write",
+      anomaly: wasRefused ? "lost rejection" : "lost write",
       summary:
-        `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But the servers have lost ` +
+        `${clientDid(operations, i)}, as transaction ${hex(zxid)}. But the servers lost ` +
         `that transaction. ${where}.`,
       ops: [i],
       line: operations.completeLine[i]!,
@@ -335,9 +335,9 @@ class Resolver {
     this.#findings.add({
       property: "C1 linearizable writes",
       rule: "2 unknown writes",
-      anomaly: "refused, yet it happened",
+      anomaly: "rejected, yet it happened",
       summary:
-        `${clientDid(operations, i)}. But the servers executed it all the same, as ` +
+        `${clientDid(operations, i)}. But the servers executed it anyway, as ` +
         `transaction ${hex(zxid)}.`,
       actual: describeTxn(this.#log.txn(row)),
       ops: [i],
@@ -397,7 +397,7 @@ class Resolver {
           anomaly: original === undefined ? "invented transaction" : "applied twice",
           summary:
             original === undefined
-              ? `The servers executed a request that no client has sent: ${txn} (transaction ` +
+              ? `The servers executed a request that no client sent: ${txn} (transaction ` +
                 `${hex(zxid)}).`
               : `Client ${operations.proc[original]} sent its ${request(operations, original)} ` +
                 "once. But the servers executed it twice, as the transactions " +

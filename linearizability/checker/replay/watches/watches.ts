@@ -480,7 +480,7 @@ class WatchCheck {
 
     const truth = removed
       ? `it had a ${WATCH_NAMES[removed.kind]} ${path}, which had not fired`
-      : "it had no such watch, so the answer should have been NOWATCHER";
+      : "it had no such watch, so the response should have been NOWATCHER";
     const line = operations.completeLine[i]!;
     const zxid = operations.zxid[i]!;
     this.#report("W3 one event per change", "wrong answer about a watch", line, zxid, path, {
@@ -648,7 +648,7 @@ class WatchCheck {
       {
         ops: [watch!.overdueBy, watch!.op, ...this.#causeOf(watch!.due)],
         summary:
-          `${this.#describeOverdue(watch!)} But the event came only after that answer. It must ` +
+          `${this.#describeOverdue(watch!)} But the event came only after that response. It must ` +
           "come first.",
       },
     );
@@ -668,7 +668,7 @@ class WatchCheck {
         blamesLine: true,
         eventLines: [client.lastEventLine],
         summary:
-          `${describeEvent(event)}, by transaction ${hex(zxid)}. But it had already got the ` +
+          `${describeEvent(event)}, by transaction ${hex(zxid)}. But it had already received the ` +
           `event of a later change, ${hex(client.lastEventZxid)}. Events must come in the order ` +
           "of the changes.",
       });
@@ -712,8 +712,8 @@ class WatchCheck {
         eventLines: [client.lastEventLine],
         summary:
           `Client ${operations.proc[i]} got a watch event for transaction ` +
-          `${hex(client.lastEventZxid)}. Then it ${did(operations, i)}. But that answer is from ` +
-          `an older state, the one after ${hex(operations.zxid[i]!)}.`,
+          `${hex(client.lastEventZxid)}. Then it ${did(operations, i)}. But that response is ` +
+          `from an older state, the one after ${hex(operations.zxid[i]!)}.`,
       },
     );
   }
@@ -743,12 +743,14 @@ class WatchCheck {
         eventLines: [client.recent.findLast(same)!.line],
         ops,
         summary:
-          `${describeEvent(event)}. But it had got that event before, and no watch waited for ` +
-          "a second one.",
+          `${describeEvent(event)}. But it had received that event before, and no watch was ` +
+          "waiting for a second one.",
       });
     } else {
       const earlier = client.recent.findLast((other) => other.path === path);
-      const usedUp = earlier ? ` It had already got an event that ${describeChange(earlier)}.` : "";
+      const usedUp = earlier
+        ? ` It had already received an event that ${describeChange(earlier)}.`
+        : "";
       this.#report("W3 one event per change", "event without a watch", line, zxid, path, {
         blamesLine: true,
         eventLines: earlier ? [earlier.line] : [],
@@ -869,7 +871,7 @@ class WatchCheck {
       ? " The client has reconnected since it set that watch."
       : "";
     return (
-      `${watched}${reconnection} The event was due before the answer to its later ` +
+      `${watched}${reconnection} The event was due before the response to its later ` +
       `${request(operations, reply)}, because the server had applied the change by then.`
     );
   }
