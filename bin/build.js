@@ -80,7 +80,7 @@ const PARTS = {
 const USAGE = [
   "Usage: npm run build -- [parts...]",
   "",
-  "Brings these parts of build/ up to date, or all of them. Commands do so by themselves.",
+  "Brings these parts of build/ up to date, or all of them. Commands do so automatically.",
   "",
   ...Object.entries(PARTS).map(([name, { what }]) => `  ${name.padEnd(9)}${what}`),
 ].join("\n");

@@ -26,7 +26,7 @@ metadata:
   name: zoetrope-diagnostic-mode
   labels: { app: zoetrope }
 data:
-  # The numbers of the pods that run without a server, separated by blanks.
+  # The numbers of the pods that run without a server, separated by spaces.
   pods: ""
 
 ---

@@ -115,7 +115,7 @@ export const charts: readonly Chart[] = [
   },
   {
     role: "Ensemble",
-    title: "The login between two servers; one at each end of a connection, if logins are enabled.",
+    title: "Authentication between two servers; one at each end of a connection, if enabled.",
     machine: loginMachine,
     sources: LOGIN_EVENTS,
     origin: "No paper; SaslQuorumAuthServer, SaslQuorumAuthLearner",

@@ -70,7 +70,7 @@ groups:
         expr: avg_latency > 100 and on (job, instance) znode_count
         for: 1m
         labels: { severity: warning }
-        annotations: { summary: "{{ $labels.instance }} answers in {{ $value }} ms on average" }
+        annotations: { summary: "{{ $labels.instance }} responds in {{ $value }} ms on average" }
       - alert: HeapFull
         expr: jvm_memory_bytes_used / jvm_memory_bytes_max{area="heap"} > 0.8 and on (job, instance) znode_count
         for: 1m
@@ -151,5 +151,5 @@ groups:
         labels: { severity: warning }
         annotations:
           {
-            summary: "{{ $labels.instance }} has repaired damage since its start: check its disk and memory",
+            summary: "{{ $labels.instance }} has repaired corruption since its start: check its disk and memory",
           }

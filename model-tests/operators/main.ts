@@ -14,9 +14,9 @@ const command = commandLine(
   `Generates sequences of what operators do: copy, restore, link, purge, remove, move, grow,
   shrink, clone, and our commands. The check knows what each directory holds. A sequence fails if
   a write is lost, or if the advice in a message does not help. Until the operator's second mistake,
-  it also fails if a server refuses without need.
+  it also fails if a server refuses to start or join without need.
 
-  Exit code: 0 all sequences have passed, 1 one has failed, 2 wrong usage.`,
+  Exit code: 0 all sequences passed, 1 one failed, 2 wrong usage.`,
 )
   .option("--runs <n>", "number of sequences", integer(1), 100)
   .option("--from <seed>", "the seed of the first one (default: a random one)", integer(0))
@@ -60,12 +60,12 @@ await runTool(command, async ({ runs, from, seed: only, episodes, processes, apa
     if (only !== undefined) console.log(steps.join("\n"));
     if (performance.now() > reportedMs + PROGRESS_EVERY_MS) {
       reportedMs = performance.now();
-      console.log(`${seed - first + 1} of ${count} sequences have passed`);
+      console.log(`${seed - first + 1} of ${count} sequences passed`);
     }
   }
 
   console.log(
-    `All ${count} sequences from seed ${first} have passed. ` +
+    `All ${count} sequences from seed ${first} passed. ` +
       `In ${advised} of ${count * episodes} episodes, a server's advice was followed.`,
   );
   return 0;

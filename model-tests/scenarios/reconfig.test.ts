@@ -130,7 +130,7 @@ test("invalid changes, and changes without an up-to-date quorum, are refused wit
 
   // The client gets no reason, but the leader's log has it.
   const logged = ensemble.logMessages
-    .filter(({ logMessage }) => logMessage.message === "a reconfig is refused")
+    .filter(({ logMessage }) => logMessage.message === "a reconfig was rejected")
     .map(({ logMessage }) => logMessage.data?.["reason"]);
   expect(logged).toEqual([
     "too few servers of the new configuration follow this leader and are caught up",
@@ -175,7 +175,7 @@ test("a client that may not change the configuration cannot fill the leader's lo
   const refused = clientOf(ensemble, 2).reconfig({ leaving: ["1", "2"] });
   expect(await ensemble.get(refused.catch((error: Error) => error.name))).toBe("BadArguments");
   expect(
-    ensemble.logMessages.filter(({ logMessage }) => logMessage.message.includes("refused")),
+    ensemble.logMessages.filter(({ logMessage }) => logMessage.message.includes("rejected")),
   ).toEqual([]);
 });
 

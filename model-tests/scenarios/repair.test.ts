@@ -401,7 +401,7 @@ test.for([
   await ensemble.run(1000);
   expect(victim.running).toBe(false);
   expect(victim.logMessages.at(-1)?.message).toMatch(
-    /CORRUPT_RECORD: \/data\/version-2\/log\.\w+ is damaged at offset \d+.*run: zoetrope /,
+    /CORRUPT_RECORD: \/data\/version-2\/log\.\w+ is corrupt at offset \d+.*run: zoetrope /,
   );
   expect(filesOf(victim)).toEqual(before);
 });
@@ -548,7 +548,7 @@ describe("a tree that differs", () => {
     corrupt(victim, paths[3]!);
     await commitTxn();
     await ensemble.until(() => victim.exit !== null, 4 * BEAT_MS);
-    expect(victim.exit?.reason).toContain("The fault keeps returning");
+    expect(victim.exit?.reason).toContain("The fault keeps recurring");
     expect(ensemble.serving()).toHaveLength(2);
     await expectKept(ensemble, paths);
   });
@@ -653,7 +653,7 @@ describe("under a lasting fault of the disk", () => {
       await ensemble.run(100);
     }
     expect(codes(leader).filter((code) => code === "SCRUB_REPAIRED")).toHaveLength(3);
-    expect(healthOf(leader.server!.view).ready.why).toContain("damages every new copy");
+    expect(healthOf(leader.server!.view).ready.why).toContain("corrupts every new copy");
   });
 });
 

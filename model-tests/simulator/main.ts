@@ -56,7 +56,7 @@ const command = commandLine(
   "npm run check -- simulator",
   `Searches for bugs by simulating whole ensembles in virtual time. Each short run has random
   settings, requests, delays and faults, and the faults are aimed at states of the statecharts.
-  A reference model checks every answer and every transaction. The first failure is shrunk to a
+  A reference model checks every response and every transaction. The first failure is shrunk to a
   few steps, and saved as text (timeline.txt) and as a page that replays it (replay.html).
 
   Exit code: 0 nothing failed, 1 a run, a test, --refactoring or --reach failed, 2 wrong usage.`,
@@ -137,7 +137,7 @@ const command = commandLine(
       "seed",
     ]),
   )
-  .option("--verbose", "shows the run's faults, requests, answers and logs, and shrinks nothing")
+  .option("--verbose", "shows the run's faults, requests, responses and logs, and shrinks nothing")
   .optionsGroup("After a failure:")
   .option("--no-explain", "does not shrink the failing run, and only says how to repeat it")
   .option("--shrink-seconds <n>", "how long to look for a smaller schedule", atLeast(0), 30)
@@ -298,7 +298,7 @@ const grouped = (count = 0): string => count.toLocaleString("en");
 const cpuSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6;
 
 const totalsOf = (counts: Outcome["counts"]): string =>
-  `${grouped(counts.get("AnswerFollowsModel"))} answers, ` +
+  `${grouped(counts.get("AnswerFollowsModel"))} responses, ` +
   `${grouped(counts.get("TxnFollowsModel"))} transactions`;
 
 function printCounts(counts: Outcome["counts"]): void {
@@ -336,7 +336,7 @@ async function explain(
 
   const shown = relative(".", folder);
   console.log(`${describeSchedule(schedule).join("\n")}\n${verdict}\n`);
-  console.log(`Requests, answers and logs: ${shown}/timeline.txt`);
+  console.log(`Requests, responses and logs: ${shown}/timeline.txt`);
   console.log(
     explained.failed
       ? `There is no replay page: ${explained.stderr}`

@@ -166,7 +166,7 @@ const MODELS: readonly Check[] = [
   },
   {
     name: "simulator",
-    shows: "under random faults, every answer, txn and file is that of the reference model",
+    shows: "under random faults, every response, txn and file matches the reference model",
     seconds: 60,
     program: "model-tests/simulator",
 
@@ -192,7 +192,7 @@ const MODELS: readonly Check[] = [
   },
   {
     name: "operators",
-    shows: "copying, restoring and moving files loses no write, and refusals give good advice",
+    shows: "copying, restoring and moving files loses no write, and errors give good advice",
     seconds: 10,
     program: "model-tests/operators",
     args: ({ seed = 1, shard }) => consecutiveRuns(100, seed, shard),
@@ -261,7 +261,7 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "fault-tools",
     shows: "fault runs work on other systems too, and find known bugs",
-    showsInFull: "they judge other people's programs",
+    showsInFull: "they check other people's programs",
     seconds: 300,
     tests: { folder: "test/fault-tools" },
     inTurns: ["own-system", "zab"],
@@ -293,7 +293,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "differential",
-    shows: "answers and files are those of Apache ZooKeeper",
+    shows: "responses and files match those of Apache ZooKeeper",
     seconds: 150,
     tests: { folder: "test/differential" },
     inTurns: ["tls", "sync-plan", "node-zookeeper-client"],
@@ -307,7 +307,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "client-matrix",
-    shows: "client libraries are answered rightly and in time, with each pair of features",
+    shows: "client libraries get correct responses in time, with each pair of features",
     seconds: 30,
     program: "test/client-matrix",
     args: ({ isNightly }) => (isNightly ? [] : SHORT_MATRIX),
@@ -334,7 +334,7 @@ const SYSTEMS: readonly Check[] = [
   },
   {
     name: "crowds",
-    shows: "crowds of clients and expensive requests cost no session, connection or leader",
+    shows: "bursts of clients and expensive requests cost no session, connection or leader",
     seconds: 30,
     program: "test/crowds",
     args: ({ seed = 1, shard, isNightly }) =>

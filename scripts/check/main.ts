@@ -120,7 +120,7 @@ async function runAll(options: Options): Promise<number> {
   }
 
   const which = options.stage === undefined ? "All checks" : `The ${options.stage} checks`;
-  console.log(`${which} have passed (${Math.round(process.uptime())} s).`);
+  console.log(`${which} passed (${Math.round(process.uptime())} s).`);
   return 0;
 }
 

@@ -10,7 +10,7 @@ const FAILURE_LINE = /^ *(FAIL |\w*Error: |VIOLATION|Violation|SURVIVED|NO VERDI
 const MAX_FAILURE_LINES = 6;
 
 /** The lines of a check that say what its "ok" does not cover. */
-const RESERVATION_LINES = /^(Not judged|Showed a known bug)\b.*/gm;
+const RESERVATION_LINES = /^(Not checked|Showed a known bug)\b.*/gm;
 
 interface Failure {
   readonly name: string;
@@ -79,7 +79,7 @@ function summaryOf(failures: readonly Failure[]): string {
     const gist = output.split("\n").filter((line) => FAILURE_LINE.test(line));
     return [name, ...gist.slice(0, MAX_FAILURE_LINES).map((line) => `  ${line.trim()}`)];
   });
-  return ["", "These checks have failed:", ...lines].join("\n");
+  return ["", "These checks failed:", ...lines].join("\n");
 }
 
 /** It names the shard, so that it does the same work after the next commit too. */

@@ -85,7 +85,7 @@ export const legendMachine = setup({
         },
         waiting: {
           description:
-            "A timer runs from entry to exit. Without an event a transition is taken at once.",
+            "A timer runs from entry to exit. Without an event a transition is taken immediately.",
           after: { timeLimit: "#how-to-read.end" },
         },
       },

@@ -27,7 +27,7 @@ const INTERRUPTED = 130;
 
 const command = commandLine(
   "npm run demo:violation --",
-  `Runs three servers with a planted bug under load, and lets npm run check:linearizability judge
+  `Runs three servers with a planted bug under load, and lets npm run check:linearizability check
   what their clients saw. It takes about half a minute, and changes nothing in the checkout.
 
   Exit code: 0 the violation was found, 1 it was not, 2 wrong usage.`,
@@ -50,12 +50,12 @@ await runTool(command, async (name, { out, run: program }) => {
   console.log(`The planted bug, in a copy of ${bug.file}: ${bug.how}\n`);
   const run = await record(bug, out, program);
 
-  console.log("\nThe checker knows nothing of the bug. It now judges what the clients saw.\n");
+  console.log("\nThe checker knows nothing about the bug. It now checks what the clients saw.\n");
   const options = { stdio: "inherit", reject: false } as const;
   const { exitCode } = await execaNode(CHECKER, [run, `--under=${out}`], options);
   if (exitCode === VIOLATION) return 0;
 
-  console.log("\nThe bug has not shown in this run. Some bugs need luck, so try again.");
+  console.log("\nThe bug did not show up in this run. Some bugs need luck, so try again.");
   return 1;
 });
 

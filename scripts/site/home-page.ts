@@ -35,9 +35,9 @@ const FEATURES = [
     linkText: "Open the chart viewer",
   },
   {
-    title: "Check every answer",
+    title: "Check every response",
     details:
-      "Real servers are killed, paused and cut off under load. If an answer is wrong, a report " +
+      "Real servers are killed, paused and cut off under load. If a response is wrong, a report " +
       "shows the smallest history that proves it.",
     link: "/demo/violation",
     linkText: "See a planted bug caught",
@@ -46,7 +46,7 @@ const FEATURES = [
     title: "Know what is promised",
     details:
       "Writes are linearizable, and each client's requests keep their order. One page says for " +
-      "each guarantee whether it is proved, searched or sampled.",
+      "each guarantee whether it is proved, model-checked or tested.",
     link: "/guarantees",
     linkText: "Read the guarantees",
   },
@@ -59,9 +59,9 @@ const FEATURES = [
     linkText: "Test your code",
   },
   {
-    title: "Follow the speed",
+    title: "Track performance",
     details:
-      "The bench runs a change beside its parent commit. A slower commit becomes the baseline " +
+      "The bench compares a change with its parent commit. A slower commit becomes the baseline " +
       "only with a written reason.",
     link: "/demo/bench",
     linkText: "See the history",
@@ -93,7 +93,7 @@ ${example}
 ## Zab on one screen
 
 Zab is the protocol by which the servers agree on the order of all writes.
-[Zab in pictures](charts/README.md) goes on from here.
+[Zab in pictures](charts/README.md) continues from here.
 
 ${zabPicture("charts/")}
 
@@ -101,14 +101,14 @@ ${zabPicture("charts/")}
 
 ${comparison}
 
-Apache can serve requests on many cores, and Zoetrope only on one. So Apache may lead on larger
+Apache can serve requests on many cores, and Zoetrope only on one, so Apache may be faster on larger
 machines. See [all results](evidence/benchmarks.md) and
 [every known difference](deviations.md).
 
 ## Before you rely on it
 
-This is version ${PRODUCT_VERSION}. It has no record in production, and has been run only on Linux.
-[The overview](../README.md) says what is proved and what is not.
+This is version ${PRODUCT_VERSION}. It has no track record in production, and has been run only on
+Linux. [The overview](../README.md) says what is proved and what is not.
 `;
 
   return {

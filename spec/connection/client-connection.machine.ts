@@ -231,7 +231,7 @@ const rootState = clientSetup.createStateConfig({
 
         loggingIn: {
           description:
-            "The session is open. Only SASL tokens are sent until the login is complete.",
+            "The session is open. Only SASL tokens are sent until authentication completes.",
           entry: "login.begin",
           on: {
             CONNECT_RESPONSE: hot("client.login"),
@@ -282,13 +282,13 @@ const rootState = clientSetup.createStateConfig({
         connected: {
           description:
             "The server takes reads and writes. " +
-            "Pings keep the session alive, and show whether the server still answers.",
+            "Pings keep the session alive, and show whether the server still responds.",
           after: { pingInterval: { target: "connected", reenter: true, actions: "ping.send" } },
         },
 
         readOnly: {
           description:
-            "The server has no quorum and only answers reads. " +
+            "The server has no quorum and only serves reads. " +
             "The client looks for another server that accepts writes.",
           after: {
             pingInterval: {
@@ -355,7 +355,7 @@ const rootState = clientSetup.createStateConfig({
 
     expired: {
       description:
-        "A server has refused the session, or none has answered for 4T/3. " +
+        "A server rejected the session, or none has responded for 4T/3. " +
         "Its ephemeral nodes and watches are lost.",
       entry: ["expiry.stop", "socket.drop", failRequests("SESSIONEXPIRED"), "state.announce"],
       on: {
@@ -367,7 +367,7 @@ const rootState = clientSetup.createStateConfig({
 
     authFailed: {
       description:
-        "A server has refused the credentials. " +
+        "A server rejected the credentials. " +
         "Further requests fail, since they would run without that identity.",
       entry: ["expiry.stop", "socket.drop", failRequests("AUTHFAILED"), "state.announce"],
       on: {

@@ -302,7 +302,7 @@ const shutdown = transferSetup.createStateConfig({
     stopping: {
       description:
         "The server is not ready, and admits no new client. " +
-        "It stops at once if it is told to stop again.",
+        "It stops immediately if it is told to stop again.",
       tags: "stopping",
       entry: "clientPorts.close",
       initial: "awaitingLeader",
@@ -315,7 +315,7 @@ const shutdown = transferSetup.createStateConfig({
       },
       states: {
         awaitingLeader: {
-          description: "This server's clients need a leader for the answers to their requests.",
+          description: "This server's clients need a leader to complete their requests.",
           on: { LEADER_FOUND: "awaitingPauses" },
           after: { leaderLimit: "#stopped" },
         },
@@ -324,7 +324,7 @@ const shutdown = transferSetup.createStateConfig({
         // whether it was executed. So requests are still read, until the client sends none.
         awaitingPauses: {
           description:
-            "Clients are served. Each is disconnected when it has all its answers and pauses.",
+            "Clients are served. Each is disconnected when it has its responses and pauses.",
           tags: "awaitsPauses",
           on: { CLIENTS_DISCONNECTED: "#stopped" },
           after: { pauseLimit: "disconnecting" },
@@ -333,7 +333,7 @@ const shutdown = transferSetup.createStateConfig({
         disconnecting: {
           description:
             "The remaining clients never pause. No more of their requests are read, " +
-            "and each is disconnected when the others are answered.",
+            "and each is disconnected when the others are complete.",
           on: { CLIENTS_DISCONNECTED: "#stopped" },
           after: { lastAnswersLimit: "#stopped" },
         },

@@ -130,7 +130,7 @@ const rootState = loginSetup.createStateConfig({
         awaitingIntroduction: {
           description:
             "The other server's id and addresses come first. " +
-            "They are kept until the login is over.",
+            "They are kept until authentication is over.",
           on: {
             RECEIVED: hot("login.readIntroduction"),
             INTRODUCTION: "awaitingRequest",
@@ -145,7 +145,7 @@ const rootState = loginSetup.createStateConfig({
 
         awaitingResponse: {
           description:
-            "The other server has one attempt to answer a new challenge with a user's password.",
+            "The other server has one attempt to respond to a new challenge with a password.",
           entry: "challenge.send",
           on: {
             RIGHT_RESPONSE: {
@@ -166,12 +166,12 @@ const rootState = loginSetup.createStateConfig({
 
     anonymous: {
       description:
-        "The other server does not log in. " +
-        "It is admitted unless serverRequireSasl is set, so logins can be enabled gradually.",
+        "The other server does not authenticate. " +
+        "It is admitted unless serverRequireSasl is set, so SASL can be enabled gradually.",
       always: [
         {
           guard: "serverRequireSasl",
-          ...refuse("it did not log in (quorum.auth.serverRequireSasl)"),
+          ...refuse("it did not authenticate (quorum.auth.serverRequireSasl)"),
         },
         { target: "open", actions: "connection.announce" },
       ],
@@ -179,13 +179,13 @@ const rootState = loginSetup.createStateConfig({
 
     connecting: {
       description:
-        "This server logs in. The other server has to prove that it knows the password too.",
+        "This server authenticates. The other server must show that it knows the password too.",
       initial: "introducing",
       // On the other ports, the time limit for connecting includes the login.
       after: {
         loginLimit: {
           guard: "isElectionPort",
-          ...abandon(`did not complete the login within ${LOGIN_LIMIT_MS} ms`),
+          ...abandon(`did not complete authentication within ${LOGIN_LIMIT_MS} ms`),
         },
       },
       on: {
@@ -195,14 +195,14 @@ const rootState = loginSetup.createStateConfig({
         // The child states take these two packets when they are due and valid.
         CHALLENGE: unproved,
         SUCCESS: unproved,
-        REFUSAL: abandon("refused this server's login"),
-        ENDED: abandon("closed the connection during the login"),
+        REFUSAL: abandon("rejected this server's credentials"),
+        ENDED: abandon("closed the connection during authentication"),
         CLOSED: "closed",
       },
       states: {
         introducing: {
           description:
-            "This server's first write, its id and addresses, is sent at once. " +
+            "This server's first write, its id and addresses, is sent immediately. " +
             "Later writes wait for the proof.",
           entry: ["output.hold", "connection.announce"],
           on: {
@@ -225,7 +225,7 @@ const rootState = loginSetup.createStateConfig({
         awaitingProof: {
           description:
             "The response contains a challenge in return. " +
-            "SUCCESS counts only if it answers that challenge.",
+            "SUCCESS counts only if it responds to that challenge.",
           entry: "response.send",
           on: {
             SUCCESS: [

@@ -115,7 +115,7 @@ const storeFollower = observedSetup.assign({
 });
 
 const avoidFollower = (answer: string) => ({ type: "follower.avoid", params: { answer } }) as const;
-const avoidSilentFollower = avoidFollower(`no answer within ${ANSWER_WITHIN_MS} ms`);
+const avoidSilentFollower = avoidFollower(`no response within ${ANSWER_WITHIN_MS} ms`);
 
 /** The transitions for LEADERLESS: the election starts after its delay, or at once. */
 const lookOrDelay = [
@@ -126,7 +126,7 @@ const lookOrDelay = [
 const delaying = {
   description:
     "The election waits for a random time, " +
-    "so that many observers do not burden the voters all at once.",
+    "so that many observers do not burden the voters at the same time.",
   after: { lookDelay: { target: "ready", actions: "election.look" } },
 } as const;
 
@@ -148,7 +148,7 @@ const rootState = observedSetup.createStateConfig({
     seeking: {
       description:
         "The followers are tried in turn, " +
-        "and the leader if there are none or all refuse for too long.",
+        "and the leader if there are none or all reject it for too long.",
       initial: "ready",
       exit: assign({ hasGivenUpOnFollowers: false }),
       after: { tryFollowersFor: { actions: assign({ hasGivenUpOnFollowers: true }) } },
@@ -173,7 +173,7 @@ const rootState = observedSetup.createStateConfig({
               target: "ready",
               actions: [
                 avoidSilentFollower,
-                { type: "master.leave", params: { because: "does not answer" } },
+                { type: "master.leave", params: { because: "does not respond" } },
               ],
             },
           },
@@ -251,7 +251,7 @@ const rootState = observedSetup.createStateConfig({
         // The leader stays in office. So a write that it has not answered when the observer leaves
         // may still take effect, and could not be sent again through the follower.
         draining: {
-          description: "New writes wait until the leader has answered those that are under way.",
+          description: "New writes wait until the leader has completed those in progress.",
           entry: "clients.pause",
           after: { syncLimit: "#observed-server.changing" },
           on: {
@@ -264,7 +264,7 @@ const rootState = observedSetup.createStateConfig({
 
     changing: {
       description:
-        "The observer leaves the leader for the follower that has answered, without any delay.",
+        "The observer leaves the leader for the follower that responded, without any delay.",
       entry: { type: "master.leave", params: { because: "accepts observers again" } },
       on: {
         LEADERLESS: { actions: [storeLook, "election.look"] },

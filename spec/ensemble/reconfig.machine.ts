@@ -142,7 +142,7 @@ const rootState = reconfigSetup.createStateConfig({
 
     joint: {
       description:
-        "Commits and elections need a quorum of both configurations. Another reconfig is refused.",
+        "Commits and elections need a quorum of both configurations. Another reconfig is rejected.",
       initial: "proposed",
       entry: [
         assign({ next: ({ event }) => ("next" in event ? event.next : null) }),

@@ -65,8 +65,8 @@ export const CONTENDER_INVARIANTS = [
     id: "Q4",
     name: "NoNeedlessLoss",
     sentence:
-      "A lease runs out only if answers were late; " +
-      "a connection that comes back at once costs nothing.",
+      "A lease runs out only if responses were late; " +
+      "a connection that comes back immediately costs nothing.",
     holds: ({ timedOut, wasSlow }: ContenderView) => !timedOut || wasSlow,
   },
   {

@@ -101,7 +101,7 @@ export const SERVICE_INVARIANTS = [
     id: "P4",
     name: "NoWriteReturns",
     sentence:
-      "Once a client has been answered on a newer connection, " +
+      "Once a client has had a response on a newer connection, " +
       "no write from an older one takes effect.",
     holds: ({ log, clients }: RecordedView) =>
       clients.every(({ session, answers, unanswered }) => {
@@ -122,7 +122,7 @@ export const SERVICE_INVARIANTS = [
     // gives up too late if its clock is slow or if it takes a long-delayed answer for a fresh one.
     sentence:
       "No owner of an ephemeral node believes that it is connected when its session has expired, " +
-      "provided that it runs, that answers arrive promptly or never, " +
+      "provided that it runs, that responses arrive promptly or never, " +
       "and that all clocks have the same rate.",
     holds: ({ log, clients, owners }: RecordedView) =>
       clients.every(
@@ -144,7 +144,7 @@ export const SERVICE_INVARIANTS = [
   {
     id: "P7",
     name: "NoWriteOvertakes",
-    sentence: "No answer shows a write that its client has sent after the request.",
+    sentence: "No response shows a write that its client has sent after the request.",
     holds: ({ log, clients }: Pick<ServiceView, "log" | "clients">) =>
       clients.every(({ session, answers }) =>
         log.every(
@@ -163,7 +163,7 @@ export const SERVICE_INVARIANTS = [
     // answer, while the server measures from the renewal of the session's lease, and a write can
     // renew the lease without being answered.
     sentence:
-      "A running server answers a client or disconnects it before that client gives up, " +
+      "A running server responds to a client or disconnects it before that client gives up, " +
       "so that it has time to save its session, provided that no disk stalls and that its " +
       "leader does not fall silent during a write which follows a pause.",
     holds: ({ timedOut }: Pick<ServiceView, "timedOut">) => !timedOut,
@@ -172,7 +172,7 @@ export const SERVICE_INVARIANTS = [
     id: "P9",
     name: "NoLossWithoutFault",
     sentence:
-      "Without a fault or a reconfig, every request is answered, " +
+      "Without a fault or a reconfig, every request gets a response, " +
       "even if an observer changes its master.",
     holds: ({ hasFailed, log, clients }: Pick<ServiceView, "hasFailed" | "log" | "clients">) =>
       hasFailed ||

@@ -71,7 +71,7 @@ export const SESSION_INVARIANTS = [
     name: "NoSessionMovedReply",
     sentence:
       "If another server has taken over a client's session, " +
-      "the old server closes the connection instead of answering SESSIONMOVED.",
+      "the old server closes the connection instead of returning SESSIONMOVED.",
     holds: ({ clients }: Pick<SessionView, "clients">) =>
       clients.every(({ gotSessionMoved }) => !gotSessionMoved),
   },

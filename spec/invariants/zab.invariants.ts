@@ -215,7 +215,7 @@ export const ZAB_INVARIANTS: readonly ZabInvariant[] = [
   {
     id: "Z10",
     name: "NoUnexpectedMessage",
-    sentence: "No server receives a packet, an answer or a commit that its state does not allow.",
+    sentence: "No server receives a packet, a reply or a commit that its state does not allow.",
     holds: (view) => noAlarm(view, "Z10"),
   },
   {
@@ -387,7 +387,7 @@ export const REPAIR_STEP_INVARIANT: ZabStepInvariant = {
 export const REPAIR_GOAL: ZabInvariant = {
   id: "D3",
   name: "a server without a vote has the committed txns again",
-  sentence: "A damaged server has received a leader's tree.",
+  sentence: "A server with corrupt files has received a leader's tree.",
   holds: ({ servers, ghost }) =>
     ghost.committed.length > 0 &&
     servers.some(

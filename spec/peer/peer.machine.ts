@@ -70,7 +70,7 @@ const rootState = peerSetup.createStateConfig({
     // may be the last copy of the data.
     repairing: {
       description:
-        "The damaged files are set aside. " +
+        "The corrupt files are set aside. " +
         "The server then joins without a vote, and gets the leader's tree.",
       entry: "storage.repair",
       on: {

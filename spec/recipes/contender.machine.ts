@@ -135,7 +135,7 @@ export const contenderMachine = setup({
 
         confirming: {
           description:
-            "No node blocks the contender, but that answer may be old. It asks for a lease.",
+            "No node blocks the contender, but that response may be stale. It asks for a lease.",
           entry: "lease.confirm",
           on: {
             CONFIRMED: [

@@ -87,7 +87,7 @@ const write = writeSetup.createStateConfig({
     inDoubt: {
       description:
         "The last leader may have proposed the write. " +
-        "If so, the next leader's history may answer it.",
+        "If so, the next leader's history may have its result.",
       on: {
         COMMITTED: "#answered",
         EPOCH_CHANGED: {
@@ -131,7 +131,7 @@ export const forwardedWriteMachine = writeSetup.createMachine({
   states: {
     received: {
       description:
-        "The request does not involve the leader so far. Reads and refused requests remain here.",
+        "The request does not involve the leader so far. Reads and rejected requests remain here.",
       on: { WRITE_QUEUED: "write", SYNC_QUEUED: "sync", MOVE_QUEUED: "move" },
     },
     write,
@@ -140,7 +140,7 @@ export const forwardedWriteMachine = writeSetup.createMachine({
     move: {
       description:
         "Writes of older connections may still take effect, " +
-        "so all requests but pings and logins wait.",
+        "so all requests but pings and authentication wait.",
       on: { MOVE_CONFIRMED: "answered", CONNECTION_ENDED: "dropped" },
     },
 
@@ -148,7 +148,7 @@ export const forwardedWriteMachine = writeSetup.createMachine({
     synced: {
       id: "synced",
       type: "final",
-      description: "This server answers the sync in the order of the session, like a read.",
+      description: "This server completes the sync in the order of the session, like a read.",
     },
     dropped: {
       id: "dropped",
@@ -160,7 +160,7 @@ export const forwardedWriteMachine = writeSetup.createMachine({
       type: "final",
       description:
         "The write may still be committed. " +
-        "Its txn must not answer a request of the session's next connection.",
+        "Its txn must not complete a request of the session's next connection.",
       entry: "orphan.remember",
     },
   },

@@ -228,7 +228,7 @@ const rootState = leaseSetup.createStateConfig({
 
     overdue: {
       description:
-        "The leader, or its quorum, does not answer. " +
+        "The leader, or its quorum, does not respond. " +
         "Each owner of an ephemeral node is sent away at its deadline.",
       initial: "checking",
       on: { REPORT_CONFIRMED: confirm("#confirmed.due"), ROLE_ENDED: "leaderless" },

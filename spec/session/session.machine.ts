@@ -97,7 +97,7 @@ const rootState = sessionSetup.createStateConfig({
         moved: {
           description:
             "The client has moved to another server. " +
-            "Writes through the old server are answered with SESSIONMOVED.",
+            "Writes through the old server fail with SESSIONMOVED.",
           on: {
             // The client moved before its own createSession was committed.
             SESSION_OPENED: {},
@@ -121,7 +121,7 @@ const rootState = sessionSetup.createStateConfig({
     closing: {
       description:
         "closeSession is proposed. " +
-        "Every later write of the session is answered with SESSIONEXPIRED.",
+        "Every later write of the session fails with SESSIONEXPIRED.",
       on: {
         TOUCHED: {},
         SESSION_OPENED: {},

@@ -358,7 +358,7 @@ export function acceptedBehind(context: RecoveryContext): StorageFailure {
  */
 export function currentAhead(context: RecoveryContext): StorageFailure {
   const message =
-    `The file currentEpoch seems to be damaged: it contains ${context.currentEpoch}, which ` +
+    `The file currentEpoch seems to be corrupt: it contains ${context.currentEpoch}, which ` +
     `is later than the epoch ${storedPromise(context)} in acceptedEpoch and its copy.`;
   return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
 }

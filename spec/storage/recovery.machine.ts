@@ -107,7 +107,7 @@ export const recoveryMachine = recoverySetup.createMachine({
           actions: assign({ damage: ({ event }) => event.failure }),
         },
         DISK_FAILED: {
-          description: "A sector that cannot be read is damage too.",
+          description: "A sector that cannot be read counts as corruption.",
           guard: "isRepairableReadError",
           target: ".doubting",
           actions: assign({ damage: ({ event }) => event.failure }),
@@ -250,7 +250,7 @@ export const recoveryMachine = recoverySetup.createMachine({
 
         doubting: {
           description:
-            "No snapshot can be loaded, or the log is damaged. Only other servers can replace " +
+            "No snapshot can be loaded, or the log is corrupt. Only other servers can replace " +
             "the history. If they can, the epoch files are still needed for the promise.",
           always: [
             { guard: "mayRepair", target: "#recovery.epochs" },
@@ -323,7 +323,7 @@ export const recoveryMachine = recoverySetup.createMachine({
           always: [
             {
               description:
-                "A repair was interrupted. The files may look whole and still lack txns, " +
+                "A repair was interrupted. The files may look intact and still lack txns, " +
                 "so the repair begins again.",
               guard: "hasUnfinishedRepair",
               target: "#recovery.damaged",
@@ -388,7 +388,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         revoking: {
           description:
             "Storing that this server has no vote. This comes first, because the files that a " +
-            "crash during the next step leaves in place could look like a whole history.",
+            "crash during the next step leaves in place could look like a complete history.",
           meta: implementing("giveUpFiles"),
           entry: "recovery.revokeVote",
           on: {
@@ -521,7 +521,7 @@ export const recoveryMachine = recoverySetup.createMachine({
     ready: {
       description:
         "Database, log and epochs agree with the disk. " +
-        "A damaged server has an empty database and no vote.",
+        "A server with corrupt files has an empty database and no vote.",
       type: "final",
       entry: {
         type: "recovery.recovered",
@@ -543,7 +543,7 @@ export const recoveryMachine = recoverySetup.createMachine({
         layout: { type: "final", description: "Files are in the wrong directory." },
         history: {
           type: "final",
-          description: "Files are damaged, and other servers cannot replace them.",
+          description: "Files are corrupt, and other servers cannot replace them.",
         },
         epochs: { type: "final", description: "The epoch files contradict each other or the log." },
       },

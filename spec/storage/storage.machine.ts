@@ -172,7 +172,7 @@ const purge = storageSetup.createStateConfig({
 });
 
 const scrub = storageSetup.createStateConfig({
-  description: "Finds damage before a restart needs the files. The tree in memory is a good copy.",
+  description: "Finds corruption before a restart needs the files. The tree in memory is intact.",
   initial: "resting",
   states: {
     resting: { description: "A pause between two rounds.", on: { RESTED: "verifying" } },
@@ -186,7 +186,7 @@ const scrub = storageSetup.createStateConfig({
           {
             guard: "haveRepairsFailed",
             target: "resting",
-            description: "New snapshots have not helped, so the damage is only reported.",
+            description: "New snapshots have not helped, so the corruption is only reported.",
             actions: [
               countBadRound,
               { type: "scrub.giveUp", params: ({ event }) => ({ damage: event.damage }) },
@@ -206,7 +206,7 @@ const scrub = storageSetup.createStateConfig({
     covering: {
       description:
         "Starting a new log and writing a snapshot, " +
-        "after which no recovery needs the damaged file.",
+        "after which no recovery needs the corrupt file.",
       exit: cancel("scrub"),
       on: {
         SNAPSHOT_COVERS: { target: "settingAside", actions: countBadRound },
@@ -215,7 +215,7 @@ const scrub = storageSetup.createStateConfig({
     },
     settingAside: {
       description:
-        "Renaming the damaged file and all older ones, so that those that remain have no gap.",
+        "Renaming the corrupt file and all older ones, so that those that remain have no gap.",
       entry: "scrub.setAside",
       exit: cancel("scrub"),
       on: { SCRUB_ENDED: "resting" },
@@ -240,7 +240,7 @@ export const storageMachine = storageSetup.createMachine({
       states: {
         unloaded: {
           description:
-            "The files have not been read yet, or are damaged. " +
+            "The files have not been read yet, or are corrupt. " +
             "Snapshots and logs stay as they are.",
           on: { RECOVER: recover },
         },

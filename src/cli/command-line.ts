@@ -129,7 +129,7 @@ export function onClosedOutput(onClosed: () => void): void {
 export function integer(min: number, max = Number.POSITIVE_INFINITY): (text: string) => number {
   const range = Number.isFinite(max) ? `from ${min} to ${max}` : `of at least ${min}`;
   return numberParser(
-    `a whole number ${range}`,
+    `an integer ${range}`,
     (value) => Number.isInteger(value) && value >= min && value <= max,
   );
 }

@@ -97,7 +97,7 @@ async function requestTransfer(address: string, successor: string, auth: string)
   } catch (error) {
     const { message, cause } = error as Error;
     const reason = cause instanceof Error ? cause.message : message;
-    return { status: NO_ANSWER, error: `it does not answer: ${reason}` };
+    return { status: NO_ANSWER, error: `it does not respond: ${reason}` };
   }
 }
 
@@ -105,7 +105,7 @@ function parseAnswer(status: number, body: string): Answer {
   // Only an AdminServer that has accepted the request answers with JSON.
   if (!body.startsWith("{")) {
     const reason = status === 403 ? `: ${body.replace(/\.\n$/, "")}` : "";
-    return { status: NO_ANSWER, error: `it answers with the HTTP status ${status}${reason}` };
+    return { status: NO_ANSWER, error: `it responds with the HTTP status ${status}${reason}` };
   }
 
   const { error } = JSON.parse(body) as Answer;

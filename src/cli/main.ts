@@ -72,7 +72,7 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   ],
   purge: ["remove old snapshots and logs", async () => (await dataCommands()).purgeCommand],
   cut: [
-    "remove the damaged end of a standalone server's transaction log",
+    "remove the corrupt end of a standalone server's transaction log",
     async () => (await dataCommands()).cutCommand,
   ],
   salvage: [

@@ -19,7 +19,7 @@ const RESET_HELP = '/reset {"snapshot": 1}; without a number: the state at the s
 const CONTROL_HELP = `
 Commands, as POST requests with JSON to the control address:
   /advance   {"by": "30 s"}                 lets time pass
-  /expire    {"session": "0x1…"}            expires a session at once
+  /expire    {"session": "0x1…"}            expires a session immediately
   /drop      {"session": "0x1…"}            breaks a client's connection
   /isolate   {"session": "0x1…"}            disconnects a client until /heal
   /kill      {"server": 1, "power": false}  like kill -9; "power": true is a power failure

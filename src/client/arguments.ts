@@ -33,7 +33,7 @@ function arrayOf(accepts: ArgumentType["accepts"]): ArgumentType["accepts"] {
 
 export const TEXT: ArgumentType = { description: "a string", accepts: isText };
 export const TEXTS: ArgumentType = { description: "an array of strings", accepts: arrayOf(isText) };
-export const INTEGER: ArgumentType = { description: "a whole number", accepts: Number.isInteger };
+export const INTEGER: ArgumentType = { description: "an integer", accepts: Number.isInteger };
 export const OBJECT: ArgumentType = { description: "an object", accepts: isObject };
 
 export const OBJECTS: ArgumentType = {
@@ -47,7 +47,7 @@ export const FLAG: ArgumentType = {
 };
 
 export const VERSION: ArgumentType = {
-  description: "a whole number of 32 bits",
+  description: "a 32-bit integer",
   accepts: (value) => typeof value === "number" && (value | 0) === value,
 };
 

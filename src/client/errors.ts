@@ -299,20 +299,20 @@ const ADVICE = new Map<number, string>([
   [
     ErrorCode.NOAUTH,
     "the ACL of the node, or for create and delete that of its parent, does not allow this; " +
-      "log in with addAuth or the option sasl",
+      "authenticate with addAuth or the option sasl",
   ],
   [
     ErrorCode.INVALIDACL,
     "an ACL needs at least one entry, known schemes and valid ids, and must not be too large " +
-      "for jute.maxbuffer; CREATOR_ALL_ACL needs a client that has logged in",
+      "for jute.maxbuffer; CREATOR_ALL_ACL needs an authenticated client",
   ],
   [
     ErrorCode.AUTHFAILED,
-    "a server has refused the credentials, and this client has ended; create a new client",
+    "a server rejected the credentials, and this client has ended; create a new client",
   ],
   [
     ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH,
-    "the server requires a login; see the option sasl of connect",
+    "the server requires authentication; see the option sasl of connect",
   ],
   [ErrorCode.SESSIONMOVED, "another connection has taken this session over"],
   [ErrorCode.NOTREADONLY, "this server has no quorum and serves only reads; try again later"],

@@ -216,7 +216,7 @@ describe("on the real host", () => {
 
       expect(await host.ended).toBe(2);
       await host.pass(QUIET_MS);
-      expect(host.logged).toContain("the server stops on an internal error");
+      expect(host.logged).toContain("the server is stopping because of an internal error");
       expect(host.logged).not.toContain("an answer");
     },
   );

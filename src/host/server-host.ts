@@ -525,7 +525,7 @@ class ServerHost {
 
     this.#logger({
       level: "error",
-      message: "the server stops on an internal error",
+      message: "the server is stopping because of an internal error",
       data: { error: stackOf(error), lastSteps },
     });
     this.#exit(INTERNAL_ERROR_EXIT_CODE);

@@ -124,7 +124,7 @@ export function checkArguments(args: readonly unknown[]): void {
   if (unknown !== undefined) {
     throw new TypeError(
       `startServer has no option ${unknown}; its options are ${OPTION_NAMES.join(", ")}. ` +
-        "The keys of zoo.cfg belong into settings.",
+        "The keys of zoo.cfg belong in settings.",
     );
   }
 
@@ -145,7 +145,7 @@ export function checkArguments(args: readonly unknown[]): void {
     throw wrongOption("configFile", "a path, as a string");
   }
   if (serverId !== undefined && !Number.isInteger(serverId)) {
-    throw wrongOption("serverId", "a whole number");
+    throw wrongOption("serverId", "an integer");
   }
   if (logger !== undefined && typeof logger !== "function") {
     throw wrongOption("logger", "a function that takes { level, message, data }");

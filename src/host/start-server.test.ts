@@ -36,7 +36,7 @@ test.each<[string, unknown[]]>([
   ["has no option dataDir", [standalone]],
   ["settings of startServer must be an object", [{ settings: new Map() }]],
   ["configFile of startServer must be a path", [{ configFile: 1 }]],
-  ["serverId of startServer must be a whole number", [{ settings: ensemble, serverId: "1" }]],
+  ["serverId of startServer must be an integer", [{ settings: ensemble, serverId: "1" }]],
   ["logger of startServer must be a function", [{ settings: standalone, logger: console }]],
 ])("wrong options are a TypeError: %s", async (message, args) => {
   const error = await errorOf(...args);

@@ -121,7 +121,7 @@ function onDemand(create: () => Transport, logger: Logger): Transport {
         if (!(error instanceof StartError)) throw error;
 
         const message =
-          "The secureClientPort in this server's line refuses all clients until the server is " +
+          "The secureClientPort in this server's line rejects all clients until the server is " +
           `restarted with usable certificates. ${error.message}`;
         logger({ level: "error", message });
         return createServer((socket) => socket.destroy());

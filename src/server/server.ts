@@ -571,7 +571,7 @@ function endOfRole(
 ): Pick<LogMessage, "message" | "data"> {
   const reason = "reason" in event ? event.reason : event.type;
   if (peerStates.matches(from, "leading")) {
-    return { message: "leading no longer", data: { reason } };
+    return { message: "stepped down as leader", data: { reason } };
   }
 
   if (peerStates.matches(from, "observing") && observed.changesTo !== null) {

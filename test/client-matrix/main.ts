@@ -29,7 +29,7 @@ const command = commandLine(
   pipeline, large values, a multi, a reconnection and a lock. Each library does so in several
   deployments, which switch on TLS, SASL, an observer and other features.
 
-  A cell (one library in one deployment) fails on a wrong answer, and on a step that takes more
+  A cell (one library in one deployment) fails on a wrong response, and on a step that takes more
   than ${STEP_LIMIT_MS / 1000} s. It is then repeated on Apache ZooKeeper, to tell whose
   fault it is.
 

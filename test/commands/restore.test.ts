@@ -154,7 +154,7 @@ test("cut tells how far the history of each member reaches, and advises no cut",
     .toContain(last.slice(2));
 
   await ensemble.killAll();
-  const whole = `Nothing is damaged. The history is complete up to ${last}.`;
+  const whole = `No corruption was found. The history is complete up to ${last}.`;
   expect(await zoetrope("cut", directory)).toMatchObject({ exitCode: 0, output: whole });
 
   for (const name of readdirSync(files)) if (name.startsWith("log.")) rmSync(join(files, name));

@@ -49,7 +49,7 @@ test("a wrong setting prevents the start and is reported with key, line and expe
   expect(output).toMatch(
     line(
       "ERROR",
-      `${file} line 4: tickTime=soon is wrong; expected a whole number of at least 1 \\(ms\\)\\.`,
+      `${file} line 4: tickTime=soon is wrong; expected an integer of at least 1 \\(ms\\)\\.`,
     ),
   );
   expect(output).not.toContain("    at ");

@@ -85,7 +85,10 @@ test("servers that do not answer are listed with the reason", async () => {
   expect(await status(`localhost:${port},[::1]:${port}`)).toMatchObject({
     exitCode: 3,
     health: "unavailable",
-    problems: [expect.stringContaining("ECONNREFUSED"), expect.stringContaining("does not answer")],
+    problems: [
+      expect.stringContaining("ECONNREFUSED"),
+      expect.stringContaining("does not respond"),
+    ],
     servers: [{ role: "unreachable" }, { address: `[::1]:${port}`, role: "unreachable" }],
   });
 });
@@ -107,7 +110,9 @@ test("a full tree raises an alarm on all servers, outlasts a restart, and can be
   await expect(zk.create("/third", "data")).rejects.toThrow(BadArguments);
 
   await ensemble.stopAll();
-  expect(ensemble.logs).toMatch(/A request is refused: the tree has reached .*zoetrope.treeMemory/);
+  expect(ensemble.logs).toMatch(
+    /A request was rejected: the tree has reached .*zoetrope.treeMemory/,
+  );
   ensemble.startAll();
   await ensemble.serves();
   expect(await status(ensemble.addresses, `--admin=${admins}`)).toMatchObject({

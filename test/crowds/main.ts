@@ -19,12 +19,12 @@ const COMMAND = "npm run check -- crowds";
 
 const command = commandLine(
   COMMAND,
-  `Starts real servers, and lets a crowd of up to 10,000 well-behaved clients act at the same
-  moment. A crowd has a name, or comes from a seed. In other named cases, one client or one peer
+  `Starts real servers, and lets a burst (a "crowd") of up to 10,000 well-behaved clients act
+  together. A crowd has a name, or comes from a seed. In other named cases, one client or one peer
   sends expensive requests. Meanwhile bystanders read, write, ping and connect at each server.
 
-  A case fails on an election, a lost session, an unexpected disconnection or refusal, a missing
-  answer or event, a server that exits, or memory above the limit, which is 512 MB for a crowd. It
+  A case fails on an election, a lost session, an unexpected disconnection or rejection, a missing
+  response or event, a server that exits, or memory above the limit, which is 512 MB for a crowd. It
   also fails if a bystander waits for two thirds of its session timeout (${MAX_WAIT_MS} ms), or
   for ${BYSTANDER_TIMEOUT_MS} ms for a new session.
 
@@ -32,11 +32,11 @@ const command = commandLine(
   the harm of a known bug, which --list describes. UNJUDGED: in two attempts, the machine was so
   overloaded that it may have caused the harm. OVERSIZED: a random crowd needs longer timeouts than
   its clients have, according to the sizing guide. It has cost time, connections, sessions or a
-  leader, but all answers were right, and all servers have recovered.
+  leader, but all responses were correct, and all servers have recovered.
 
   Without names and without --runs, all named cases run. That takes 25 minutes.
 
-  Exit code: 0 no case failed, 1 some case failed or none could be judged, 2 wrong usage.`,
+  Exit code: 0 no case failed, 1 some case failed or none gave a verdict, 2 wrong usage.`,
 )
   .argument("[names...]", "the cases to run; seed-7 is the crowd generated from the seed 7")
   .option("--runs <n>", "also run this many random crowds", integer(1))
@@ -47,9 +47,9 @@ const command = commandLine(
   .option("--logs", "print the servers' logs");
 
 const MEANING_OF_WAITS = {
-  zoetrope: "A wait is the CPU time of the server's main thread until a bystander is answered.",
+  zoetrope: "A wait is the CPU time of the server's main thread until a bystander gets a response.",
   apache:
-    "A wait is the CPU time of all threads of the JVM until a bystander is answered, but at\n" +
+    "A wait is the CPU time of all threads of the JVM until a bystander gets a response, but at\n" +
     "most the real time. With the compiler and the garbage collector, it is an upper bound.",
 };
 
@@ -96,7 +96,7 @@ await runTool(command, async (names, { runs = 0, from, named, list, peer, logs }
   print(`\n${ok.length} of ${cases.length} cases did no harm.`);
   if (known.length > 0) print(`Showed a known bug: ${known.join(" ")}`);
   if (oversized.length > 0) print(`Too large for their timeouts: ${oversized.join(" ")}`);
-  if (unjudged.length > 0) print(`Not judged, on an overloaded machine: ${unjudged.join(" ")}`);
+  if (unjudged.length > 0) print(`Not checked, on an overloaded machine: ${unjudged.join(" ")}`);
   if (failed.length > 0) print(`Failed: ${failed.join(" ")}`);
 
   return failed.length > 0 || unjudged.length === cases.length ? 1 : 0;
@@ -139,7 +139,7 @@ function printCases(cases: readonly Case[]): void {
   const rows: string[][] = [];
   for (const { name, what, knownBug, isOversized } of cases) {
     rows.push([name, what]);
-    if (isOversized) rows.push(["", "Oversized: only safety and recovery are judged."]);
+    if (isOversized) rows.push(["", "Oversized: only safety and recovery are checked."]);
     if (knownBug !== undefined) rows.push(["", `Known bug: ${knownBug.what}`]);
   }
   print(formatTable(rows).join("\n"));

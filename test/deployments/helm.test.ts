@@ -100,7 +100,7 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
 
   test("the notes tell if a setting undoes another value", async () => {
     const logins = "--set=logins.secret=users";
-    expect(await notes(logins)).toContain("Clients must log in");
+    expect(await notes(logins)).toContain("Clients must authenticate");
     expect(await notes(logins, "--set=settings.enforce\\.auth\\.enabled=false")).toContain(
       "does not force them",
     );

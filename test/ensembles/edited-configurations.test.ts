@@ -79,7 +79,7 @@ describe.each([
     copyData(original.server(1), other.server(1));
     other.server(1).start();
     await until("its data", async () =>
-      other.server(1).log.includes("Snapshot and log are loaded"),
+      other.server(1).log.includes("Loaded the snapshot and the log"),
     );
 
     other.server(2).start();

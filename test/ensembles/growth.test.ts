@@ -83,7 +83,9 @@ test("messages with impossible epochs and rounds are refused, their sender is lo
   expect(await leader.mode()).toBe("leader");
   expect(await follower.mode()).toBe("follower");
   await until("the refusals", () => leader.log.includes("its vote is for election round"));
-  expect(leader.log).toMatch(/a learner was refused .*127\.0\.0\.1:\d+.*reports the epoch 2097150/);
+  expect(leader.log).toMatch(
+    /a learner was rejected .*127\.0\.0\.1:\d+.*reports the epoch 2097150/,
+  );
 
   await leader.kill();
   const next = await ensemble.leader();

@@ -85,7 +85,7 @@ test("why was this client disconnected?", async () => {
 
   const crashed = await open("/crashed");
   crashed.client.drop();
-  await logged(server, "the client or the network has closed the connection", crashed.session);
+  await logged(server, "the client or the network closed the connection", crashed.session);
 
   const moved = await open("/moved");
   const { sessionId, passwd } = moved.client;
@@ -94,7 +94,7 @@ test("why was this client disconnected?", async () => {
   await logged(server, "session resumed", moved.session);
 
   await resumed.close();
-  await logged(server, "the client has closed its session", moved.session);
+  await logged(server, "the client closed its session", moved.session);
 
   await expect(TcpClient.open({ port: server.clientPort, sessionId, passwd })).rejects.toThrow();
   await logged(server, "the client asks for a session that has ended", moved.session);
@@ -152,7 +152,7 @@ test("why was there an election, and what became of the old leader's clients?", 
   await logged(leader, "session expired", session, "timeoutMs=2000 notHeardSince=", '"/orphan"');
 
   oldLeader.resume();
-  await logged(oldLeader, "this server has stood still", "atLeastMs=");
+  await logged(oldLeader, "the event loop stalled", "atLeastMs=");
   await logged(oldLeader, "serving server=");
   await sleep(100);
   const files = ensemble.servers.map(({ directory, log }) => {

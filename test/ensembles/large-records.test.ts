@@ -76,6 +76,6 @@ test.each([1, 3])(
     await expectExpansionRefused(ensemble);
     await killAllAndRestart(ensemble, 32_768);
     await expectEverywhere(ensemble, 0);
-    expect(ensemble.logs).not.toMatch(/damaged|cannot be read/);
+    expect(ensemble.logs).not.toMatch(/damaged|corrupt|cannot be read/);
   },
 );

@@ -49,7 +49,7 @@ test.skipIf(!isInstalled)(
         if (left === 3) {
           const whileItIsAway = await check();
           expect(whileItIsAway.exitCode).toBe(1);
-          expect(whileItIsAway.output).toContain(`${server.address} does not answer`);
+          expect(whileItIsAway.output).toContain(`${server.address} does not respond`);
         }
 
         server.kind = kind;
@@ -91,6 +91,6 @@ test("check-migration fails if the tree would be full, and names enough memory",
   });
   expect(await checkWith(2_000_000)).toMatchObject({
     exitCode: 1,
-    output: expect.stringContaining("refuse writes"),
+    output: expect.stringContaining("reject writes"),
   });
 });

@@ -49,7 +49,7 @@ for (const others of ["zoetrope", "apache"] as const) {
     expect(await victim.serves()).toBe("follower");
     expect(await countAt(victim)).toBe(NODES);
     expect(victim.log).toMatch(
-      new RegExp(`ERROR .*${name} is damaged at offset \\d+.*code=DAMAGED`),
+      new RegExp(`ERROR .*${name} is corrupt at offset \\d+.*code=DAMAGED`),
     );
 
     const aside = readdirSync(victim.filesDir).find(

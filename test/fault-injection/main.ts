@@ -64,7 +64,7 @@ async function problemOf(line: string): Promise<string | null> {
   if (failed) return `the exit code is ${exitCode}. The lines "made by" above repeat the runs.`;
 
   if (stdout.includes("the machine is busy")) {
-    console.log("Not judged, on a busy machine: how soon the throughput returns after a fault.");
+    console.log("Not checked, on a busy machine: how soon the throughput returns after a fault.");
   }
 
   // A run is valid also without a fault that this machine cannot inject.

@@ -9,7 +9,7 @@ const command = commandLine(
   "npm run check -- fuzz",
   `Fuzzes a server. Hostile clients send requests that follow the protocol's grammar, with extreme
   sizes, counts, numbers and orders, while one client behaves well. The server must not throw,
-  must always answer the well-behaved client at once, and must release all resources in the end.
+  must always serve the well-behaved client immediately, and release all resources in the end.
   A seed repeats a run.
 
   Exit code: 0 nothing was found, 1 a run failed, 2 wrong usage.`,

@@ -176,7 +176,7 @@ describe("the procedures of the page", () => {
     const stray = tests.server(voter.id);
     setMembers([stray], voters(production.servers.map((it) => (it === voter ? stray : it))));
     await shell(stray, `zoetrope backup --once ${leader.dataDir} backup`);
-    await type(stray, "Make a test ensemble from production's data");
+    await type(stray, "Make a test ensemble from production data");
 
     voter.log = "";
     stray.start();
@@ -189,7 +189,7 @@ describe("the procedures of the page", () => {
     await stray.stop();
     const second = tests.server(leader.id);
     setMembers(tests.servers, voters(tests.servers));
-    await type(second, "Make a test ensemble from production's data");
+    await type(second, "Make a test ensemble from production data");
     stray.start();
     second.start();
     await expectEverywhere(tests, NODES);

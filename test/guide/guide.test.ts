@@ -92,7 +92,7 @@ test.skipIf(!curl)(`commands for operators${unless(curl, "curl")}`, async () => 
   expect(all).toMatch(
     new RegExp(
       /The nodes are the same\.[\s\S]*Nodes to create: 0;[\s\S]*restored is ready[\s\S]*/.source +
-        /server 2, the leader, was paused\.[\s\S]*Nothing is damaged\.$/.source,
+        /server 2, the leader, was paused\.[\s\S]*No corruption was found\.$/.source,
       "m",
     ),
   );

@@ -39,7 +39,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       const { values } = await createSecrets(release);
       const next = await release.uidOf(1);
       await release.upgrade({ tls: { ...values.tls, keepPlainPort: true } });
-      await release.untilLogged(2, "does not serve clients");
+      await release.untilLogged(2, "is not serving clients");
       await sleep(BEYOND_JOINING_MS);
       assert.equal(await release.uidOf(1), next, "The wrong upgrade has reached a second pod.");
 

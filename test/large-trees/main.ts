@@ -29,7 +29,7 @@ const command = commandLine(
   heap. Each must print everything to a slow reader, end quietly if the reader goes away, and stay
   below ${megabytes(BASE_BYTES)}. One that loads the tree may take the server's memory in addition.
 
-  Exit code: 0 all is well, 1 a command has failed, 2 wrong usage.`,
+  Exit code: 0 all is well, 1 a command failed, 2 wrong usage.`,
 )
   .argument("[shapes...]", `${NAMES.join(", ")} (default: all)`)
   .option("--large", "up to 600,000 nodes, 8,000 levels or 600 MB, which takes minutes for each");

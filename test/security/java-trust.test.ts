@@ -229,7 +229,7 @@ test.skipIf(!javaCompiler)(
       // Java sorts out certificates that do not belong to the chain, and we may refuse them.
       const isDocumented =
         chosen.oddities.some(([, oddity]) => DOCUMENTED[oddity]?.test(ours)) ||
-        (chosen.hasDecoy && ours.includes("is refused"));
+        (chosen.hasDecoy && ours.includes("was rejected"));
 
       if (!agrees && !isDocumented) {
         differences.push(`${JSON.stringify(chosen)}\n  Java: ${byJava[at]}\n  we: ${ours}`);
@@ -248,7 +248,7 @@ test.skipIf(!javaCompiler)(
 
 test("the search for an issuer ends if two authorities have signed each other", async () => {
   for (const peer of ["client", "server"] as const) {
-    expect(await ourVerdict(forgeryUnderCrossSigning(), peer)).toContain("is refused");
+    expect(await ourVerdict(forgeryUnderCrossSigning(), peer)).toContain("was rejected");
   }
 });
 

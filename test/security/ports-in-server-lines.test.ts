@@ -82,7 +82,7 @@ test.skipIf(!openssl)(
     expect((await fetch(url, { method: "POST", headers: SUPER_HEADERS })).status).toBe(403);
 
     await setPorts(2, `;${two.clientPort};${uselessPort}`);
-    await until("the error", async () => ensemble.logs.includes("refuses all clients"), PATIENT);
+    await until("the error", async () => ensemble.logs.includes("rejects all clients"), PATIENT);
     expect(await answersPlainly(uselessPort)).toBe(false);
 
     // The files have the change too.

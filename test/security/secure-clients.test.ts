@@ -137,7 +137,7 @@ username="bob" password="secret"; };`,
   });
 
   test.for<[string, () => ConnectionOptions, string]>([
-    ["no certificate", () => ({}), "it showed no certificate (clientAuth=need)"],
+    ["no certificate", () => ({}), "it presented no certificate (clientAuth=need)"],
     ["a foreign certificate", () => client("foreign"), 'its certificate for "foreign" is refused'],
     [
       "an expired certificate",
@@ -188,7 +188,7 @@ username="bob" password="secret"; };`,
       connectPlain({ host: "127.0.0.1", port: securePort }),
     );
     for (const socket of silent) socket.on("error", () => {}).write(hello);
-    await logged("1000 newer connections have come");
+    await logged("1000 newer connections arrived");
     expect((await ask(securePort, client("ann"))).answer).toBe("imok");
     for (const socket of silent) socket.destroy();
   });

@@ -1,6 +1,6 @@
 # The number of servers that vote: 1, 3, 5 or 7. An upgrade can go between 3 and 5, and between 5
-# and 7. NEVER go from 3 to 7 at once: the four new servers could begin an empty tree. `helm upgrade`
-# refuses that, but `helm template`, Argo CD and `helm rollback` do not know the old size.
+# and 7. NEVER go from 3 to 7 in one step: the four new servers could begin an empty tree. `helm upgrade`
+# rejects that, but `helm template`, Argo CD and `helm rollback` do not know the old size.
 servers: 3
 
 # Further servers, which serve clients but do not vote. They need `servers` to be 3 or more.
@@ -40,7 +40,7 @@ tls:
 logins:
   # The name of a Secret whose key `users` has one line `user=password` for each SASL user.
   secret: ""
-  # Whether clients that do not log in are refused. This applies only if there is a Secret.
+  # Whether clients that do not authenticate are rejected. This applies only if there is a Secret.
   required: true
 
 superUser:

@@ -51,7 +51,7 @@ const command = commandLine(
   "Runs one real server among four peers that Zoetrope's charts play over TCP. " +
     "Paths generated from the charts choose the order of the\n" +
     "  packets, with a broken link or a crash at each step. " +
-    "Zab's invariants judge the server's packets and files.\n" +
+    "The server's packets and files are checked against Zab's invariants.\n" +
     "  --peer takes a list here, as in: npm run check -- zab --peer 3.9.1,3.9.3\n\n" +
     "  Exit code: 0 nothing was found, 1 something was, " +
     "2 wrong usage, or the server does not start.",

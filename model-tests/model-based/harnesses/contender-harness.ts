@@ -47,7 +47,7 @@ const LOSS_WORDS: Readonly<Record<LossReason, string>> = {
   lease: "in time",
   node: "deleted",
   session: "expired",
-  refusal: "refused",
+  refusal: "rejected",
   client: "client has ended",
 };
 

@@ -62,7 +62,7 @@ const SHORT_COMMITTED_LOG = 2;
 const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
 
 /** Warnings that a client's request can cause, even without a fault. */
-const ABOUT_A_REQUEST = /^a (client's|request is refused|reconfig is refused)/i;
+const ABOUT_A_REQUEST = /^a (client's|request was rejected|reconfig was rejected)|^client auth/i;
 
 /** The codes of the warnings with which a recovery fixes a file, or does without it. */
 const REPAIRED_FILES = [

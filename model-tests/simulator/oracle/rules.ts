@@ -21,7 +21,7 @@ export const RULES = {
   RepliesInOrder: "A connection's requests are answered once and in their order.",
   WritesInOrder:
     "A write takes effect at most once, in its session's order, and never without those before it.",
-  NoWriteOvertakes: "No answer shows a write that its client has sent after the request.",
+  NoWriteOvertakes: "No response shows a write that its client has sent after the request.",
   NoWriteReturns: "After an answer on a newer connection, no write from an older one takes effect.",
   AcknowledgedIsCommitted: "The answer to a write names the txn of this very write.",
   OnlyCommittedIsSeen: "No answer or event shows a txn that is not committed.",

@@ -16,7 +16,7 @@ test.for([
   ["src/server/server.ts", "never", []],
   ["src/server/server.ts", "rare", []],
   ["src/server/server.ts", "common", ["Newly unreached"]],
-  ["src/server/server.ts", undefined, ["Not judged"]],
+  ["src/server/server.ts", undefined, ["Not checked"]],
   ["src/server/new.ts", "never", ["Unreached without a reason"]],
   ["src/server/new.ts", undefined, ["Unreached without a reason"]],
 ] as const)("an unreached place in %s that is recorded as %s", ([file, frequency, expected]) => {
@@ -26,7 +26,7 @@ test.for([
   const { objections, unknown } = compareWithRecord([place], new Map([[file, entries]]));
   expect([
     ...objections.map((sentence) => sentence.split(":")[0]),
-    ...unknown.map(() => "Not judged"),
+    ...unknown.map(() => "Not checked"),
   ]).toEqual(expected);
 });
 

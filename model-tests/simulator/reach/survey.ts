@@ -70,7 +70,7 @@ export class Survey implements Steering {
     const { objections, unknown } = compareWithRecord(unreached, readRecord());
     if (unknown.length > 0) {
       console.log(
-        `Not judged: ${unknown.length} unreached places are newer than the reach record. ` +
+        `Not checked: ${unknown.length} unreached places are newer than the reach record. ` +
           "Their files have a reason, but it may not apply to them:",
       );
       for (const place of unknown) console.log(`  ${describePlace(place)}`);

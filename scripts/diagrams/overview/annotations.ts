@@ -161,7 +161,7 @@ const FOLLOWER: Annotations = {
   ...learner("following"),
   rule:
     "A follower acknowledges only what is on its disk: first the leader's epoch, then the " +
-    "leader's history, then each txn (a write). It answers reads itself, and sends its clients' " +
+    "leader's history, then each txn (a write). It serves reads itself, and sends its clients' " +
     `writes to the leader. ${TWO_EPOCHS}`,
   remarks: {
     ...learner("following").remarks,
@@ -219,7 +219,7 @@ const ELECTION: Annotations = {
     "collecting [quorumReached]": "(a quorum votes alike)",
     "finalizing [noBetterVoteExpected]": "(all voters agree, or are down)",
     "looking NOTIFICATION [voteOfNewerRound]": "(enter that round)",
-    "looking NOTIFICATION [voteOfOlderRound]": "/ answer with its own vote",
+    "looking NOTIFICATION [voteOfOlderRound]": "/ reply with its own vote",
     "looking NOTIFICATION [betterVoteOfThisRound]": "(by epoch, zxid, id: adopt it)",
     "looking NOTIFICATION [senderMissedOurVote]": "/ count it, and repeat its own vote",
     "looking NOTIFICATION [quorumAgreesAfterVote]": "/ count it, and check again",
@@ -230,7 +230,7 @@ const ELECTION: Annotations = {
     "looking NOTIFICATION [quorumFollowsALeader]": "(it comes late)",
     "looking APPOINTED": "(votes have failed, and heartbeats decide)",
     "awaitingEpoch NOTIFICATION [leaderOutvoted]": "/ give up the role",
-    "settled NOTIFICATION [senderIsLooking]": "/ answer with the leader",
+    "settled NOTIFICATION [senderIsLooking]": "/ reply with the leader",
     "settled LOOK": "(the role has ended)",
     CHANNEL_DOWN: "/ expect no better vote from that server",
     CHANNEL_UP: "/ expect its vote again",
@@ -241,7 +241,7 @@ const ELECTION: Annotations = {
 const LEARNER_HANDLER: Annotations = {
   rule:
     "The leader runs one of these charts for each follower or observer. Before each of its three " +
-    "answers, it waits until a quorum has come as far.",
+    "replies, it waits until a quorum has come as far.",
   normalWay: [
     "awaitingInfo",
     "awaitingEpoch",
@@ -324,7 +324,7 @@ const CLIENT_CONNECTION: Annotations = {
     "A session outlives its connections. With T as the session timeout, the client sends a ping " +
     "every T/3. If its server is silent for 2T/3, the client gives up that connection (the grey " +
     "lines to disconnected), connects to the next server, and goes on with the same session " +
-    "there. The session has expired if a server refuses it, or if none has answered for 4T/3.",
+    "there. The session has expired if a server rejects it, or if none has replied for 4T/3.",
   staysOpen: true,
   normalWay: [
     "connecting.opening",
@@ -347,7 +347,7 @@ const CLIENT_CONNECTION: Annotations = {
   effects: {
     "socket.open": "connect to the next server",
     "handshake.send": "send ConnectRequest",
-    "login.begin": "log in by SASL",
+    "login.begin": "authenticate",
     "closeSession.send": "send closeSession",
     "backoff.start": "wait for a random time",
     "requests.fail SESSIONEXPIRED": "fail all requests",
@@ -356,7 +356,7 @@ const CLIENT_CONNECTION: Annotations = {
   remarks: {
     "connecting SEND": "/ let the request wait",
     "served SEND": "/ send the request",
-    "served REPLY": "/ answer the caller",
+    "served REPLY": "/ return the result",
     "served WATCH_EVENT": "/ call the watcher",
     "served after readTimeout": "(2T/3)",
     "connected after pingInterval": "(T/3) / send a ping",

@@ -288,7 +288,7 @@ function refuseOnNoAuth(error: unknown): never {
   const where = error.path === null ? "some of these nodes" : error.path;
   throw new Refusal(
     `This client has no permission for ${where}: ` +
-      "log in with full permissions, for example as the super user.",
+      "authenticate with full permissions, for example as the super user.",
   );
 }
 

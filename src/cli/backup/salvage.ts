@@ -103,7 +103,7 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
     if (isOtherHistory && loss !== null && chosen === undefined) {
       throw new Refusal(
         `The files do not show that the history of ${copy.where} is a part of that of ` +
-          `${best.where}, and only one of them can be continued. Nothing has been changed. ` +
+          `${best.where}, and only one of them can be continued. Nothing was changed. ` +
           "See whether their nodes differ with `zoetrope compare`, and choose one with --from.",
       );
     }

@@ -29,7 +29,7 @@ export const bitnami: Image = {
     if (!hasLogins && !allowsAnonymous) {
       throw refusal(
         "Set ZOO_ENABLE_AUTH=yes, or set ALLOW_ANONYMOUS_LOGIN=yes to let " +
-          "clients connect without a login.",
+          "clients connect without authentication.",
       );
     }
 

@@ -22,7 +22,7 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
       (get(name)?.split(/\s+/) ?? []).map((line) => {
         const [, key, value] = /^([^=]+)=(.*)$/.exec(line) ?? [];
         if (key === undefined) {
-          throw refusal(`ZOO_${name} must consist of words like key=value, separated by blanks.`);
+          throw refusal(`ZOO_${name} must consist of words like key=value, separated by spaces.`);
         }
         return [key, value] as const;
       });

@@ -148,7 +148,7 @@ test("a hanging disk, an election by heartbeats and a stalled synchronization ar
 test("damage and its repair are told", async () => {
   const lines = [
     "INFO  Zoetrope 0.1.0 starts server=1 voters=[1,2,3]",
-    "ERROR log/log.1 is damaged at offset 16. " +
+    "ERROR log/log.1 is corrupt at offset 16. " +
       "code=DAMAGED cause=CORRUPT_RECORD file=log/log.1 offset=16",
     "WARN  The damaged snapshots and logs have been renamed. code=SET_ASIDE files=2",
     "ERROR The checksum of snap/snapshot.0 does not match. " +
@@ -161,8 +161,8 @@ test("damage and its repair are told", async () => {
   ]);
 
   for (const words of [
-    "files of server 1 are damaged",
-    "has renamed its damaged files",
+    "files of server 1 are corrupt",
+    "renamed its corrupt files",
     "from memory",
     "differs from that",
   ]) {

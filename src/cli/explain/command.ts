@@ -28,7 +28,7 @@ const command = commandLine(
   "zoetrope explain",
   `Shows when an ensemble had no leader, which servers were unavailable, and why: a server was
   killed, stopped, paused, removed from the configuration or disconnected from the others, or its
-  disk failed. Logs also show who led, slow and full disks, expired sessions and refused
+  disk failed. Logs also show who led, slow and full disks, expired sessions and rejected
   connections. If the files do not show the cause, the report says so.
 
   Traces show more causes than logs. Give the files of all servers to find all causes. Apache's logs

@@ -90,7 +90,7 @@ test("leaders of Apache ZooKeeper that were replaced by a reconfig", () => {
     "No leader for 1.1 s: server 1, the leader, was replaced by a reconfig.",
   ]);
   expect(told(texts[2] as string)).toEqual([
-    "Server 3 leads no longer: server 3, the leader, was replaced by a reconfig.",
+    "Server 3 is no longer the leader: server 3, the leader, was replaced by a reconfig.",
   ]);
 });
 
@@ -247,7 +247,7 @@ test.for([
     [
       "21 writes within 20.3 s to the log of server 3 were slow; the longest took 24 ms.",
       "Server 3 expired 30 sessions.",
-      "Server 1 refused 14 connections within 12.5 s: " +
+      "Server 1 rejected 14 connections within 12.5 s: " +
         "a client's address had reached the limit of 40 (maxClientCnxns).",
       "The disk of server 2 is full.",
     ],
@@ -257,7 +257,7 @@ test.for([
     [
       "20 writes within 7.6 s to the log of server 3 were slow; the longest took 25 ms.",
       "Server 3 expired 30 sessions.",
-      "Server 1 refused 15 connections: " +
+      "Server 1 rejected 15 connections: " +
         "a client's address had reached the limit of 40 (maxClientCnxns).",
       "The disk of server 2 is full.",
     ],
@@ -294,7 +294,7 @@ test("a leader that a reconfig removed from the voters", () => {
   const leader = [
     "2026-12-24T13:06:20.429Z INFO  leading server=3 epoch=1 tookMs=589",
     `2026-12-24T13:06:25.930Z INFO  the configuration has changed ${configuration}`,
-    "2026-12-24T13:06:25.988Z INFO  leading no longer reason=QUORUM_LOST",
+    "2026-12-24T13:06:25.988Z INFO  stepped down as leader reason=QUORUM_LOST",
   ];
 
   const successor = [

@@ -145,16 +145,16 @@ function describe(config: ServerConfig): string[] {
 
   const { saslUsers, authProviders, enforcedAuthSchemes } = config;
   if (saslUsers !== null) {
-    sentences.push(`These users can log in with SASL: ${[...saslUsers.keys()].join(", ")}.`);
+    sentences.push(`These users can authenticate with SASL: ${[...saslUsers.keys()].join(", ")}.`);
   }
-  if (config.kerberos !== null) sentences.push("Clients can log in with Kerberos.");
+  if (config.kerberos !== null) sentences.push("Clients can authenticate with Kerberos.");
   if (authProviders.size > 0) {
     sentences.push(`Modules add these schemes: ${[...authProviders.keys()].join(", ")}.`);
   }
   if (enforcedAuthSchemes.length > 0) {
-    sentences.push(`Clients must log in (${enforcedAuthSchemes.join(" or ")}).`);
+    sentences.push(`Clients must authenticate (${enforcedAuthSchemes.join(" or ")}).`);
   }
-  if (config.quorumAuth !== null) sentences.push("Servers can log in to each other.");
+  if (config.quorumAuth !== null) sentences.push("Servers can authenticate to each other.");
 
   return sentences;
 }
@@ -204,7 +204,7 @@ function checkHostName(
   const unless =
     isIP(host) === 0 ? "it names this host's address" : "reverse DNS gives one of its names";
   found.differs.push(
-    `Other servers will refuse this one's certificate, unless ${unless}: ${mismatch.message}. ` +
+    `Other servers will reject this one's certificate, unless ${unless}: ${mismatch.message}. ` +
       "Some versions of Apache ZooKeeper check this only with fips-mode=false; " +
       "ssl.quorum.hostnameVerification=false turns it off here.",
   );

@@ -54,7 +54,7 @@ test("nothing is replaced while a server is missing, behind, unknown or too old"
 
   expect(problems([...three.slice(0, 2), member(3, "follower", { version: "3.5.9" })])).toEqual([
     "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. " +
-      "Zoetrope is tested only beside 3.8 and 3.9: change to one of these versions first.",
+      "Zoetrope is tested only with 3.8 and 3.9: upgrade to one of these versions first.",
   ]);
 
   expect(problems([...three, member(1, "leader", { address: "10.0.0.1:2181" })])).toEqual([
@@ -75,7 +75,7 @@ test("a server that refuses srvr is told apart from one that does not serve", as
   };
 
   expect(await problemWith("srvr is not executed because it is not in the whitelist.\n")).toBe(
-    "does not answer the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg",
+    "rejects the four-letter word srvr; add it to 4lw.commands.whitelist in its zoo.cfg",
   );
   expect(await problemWith("This ZooKeeper instance is not currently serving requests\n")).toMatch(
     /^does not serve: /,

@@ -20,8 +20,8 @@ const command = commandLine(
   work, what would differ, and what would stop the start. It loads the tree, and says how much
   memory it needs. Exit code 0: the server would start. 1: it would not, or its tree would be full.
 
-  With servers: tells how to replace the servers of a running Apache ZooKeeper ensemble by Zoetrope,
-  one after the other, while clients work. Call it before each step and after the last one. It
+  With servers: shows how to replace the servers of a running Apache ZooKeeper ensemble with
+  Zoetrope, one at a time, while clients work. Run it before each step and after the last. It
   checks that every server is caught up, and names the next one. Exit code 0: the next server can be
   replaced, or all are. 1: not yet, and why.
 
@@ -83,7 +83,7 @@ function reportFiles({ works, differs, refuses, stops }: FilesCheck): number {
     return 1;
   }
   if (refuses.length > 0) {
-    say("Zoetrope would start, but refuse writes that add data.");
+    say("Zoetrope would start, but reject writes that add data.");
     return 1;
   }
 

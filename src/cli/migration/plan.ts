@@ -60,7 +60,7 @@ function problemOfMember(member: Member): string | null {
   if (software === "ZooKeeper" && !TESTED_VERSIONS.test(version ?? "")) {
     return (
       `${nameOf(member)} runs ZooKeeper ${version}. ` +
-      "Zoetrope is tested only beside 3.8 and 3.9: change to one of these versions first."
+      "Zoetrope is tested only with 3.8 and 3.9: upgrade to one of these versions first."
     );
   }
   return null;

@@ -8,5 +8,5 @@ test("a server that accepts connections and never answers is described in one se
   const { port } = silent.address() as { port: number };
   const { members } = await survey(`127.0.0.1:${port}`);
   silent.close();
-  expect(members[0]?.problem).toBe("does not answer: nothing arrived within 2000 ms");
+  expect(members[0]?.problem).toBe("does not respond: nothing arrived within 2000 ms");
 });

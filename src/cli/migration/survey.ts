@@ -73,7 +73,7 @@ async function askServer(host: string, port: number): Promise<Answer> {
   try {
     text = await askFourLetterWord(host, port, "srvr");
   } catch (error) {
-    return unusable(`does not answer: ${(error as Error).message}`);
+    return unusable(`does not respond: ${(error as Error).message}`);
   }
 
   const version = /^Zookeeper version: ([\d.]+)/m.exec(text)?.[1] ?? null;
@@ -89,14 +89,13 @@ async function askServer(host: string, port: number): Promise<Answer> {
 function problemIn(answer: string): string {
   if (answer.includes("not in the whitelist")) {
     return (
-      "does not answer the four-letter word srvr; " +
-      "add it to 4lw.commands.whitelist in its zoo.cfg"
+      "rejects the four-letter word srvr; " + "add it to 4lw.commands.whitelist in its zoo.cfg"
     );
   }
   if (answer.includes("not currently serving")) {
     return "does not serve: it has no leader, or has not received the leader's data yet";
   }
-  return "does not answer like a ZooKeeper server, or requires TLS on this port";
+  return "does not respond like a ZooKeeper server, or requires TLS on this port";
 }
 
 /**

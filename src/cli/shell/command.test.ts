@@ -69,7 +69,7 @@ test("if a reconfig is invalid, the shell says where the reason is", async (t) =
     config: "reconfigEnabled=true\nskipACL=yes",
   });
   expect(await cli(ensemble, "reconfig", "-add", "server.6=a:1:2")).toBe(
-    "If you may change the configuration, the leader's log says why this is refused.\n" +
+    "If you may change the configuration, the leader's log says why this was rejected.\n" +
       "Arguments are not valid : null\n1",
   );
 });

@@ -53,8 +53,8 @@ Without a command: a shell that reads commands line by line.
 
   -server LIST                 host:port,host:port/path (localhost:2181)
   -timeout MS                  session timeout (30000)
-  -r                           accept a server that has no leader and answers only reads
-  -waitforconnection           fail if no server answers within the session timeout
+  -r                           accept a server that has no leader and serves only reads
+  -waitforconnection           fail if no server responds within the session timeout
   -client-configuration FILE   for TLS and SASL, in the format of zkCli.sh
   -DKEY=VALUE                  a key of that file: -Dzookeeper.client.secure=true
   --json                       print results as JSON

@@ -223,7 +223,7 @@ class Ensemble {
     setTimeout(() => {
       for (const { plan, child } of this.#runningMembers()) {
         say(
-          `Server ${plan.id} has not stopped in time, so it is killed. No ` +
+          `Server ${plan.id} did not stop in time, so it was killed. No ` +
             "acknowledged write is lost.",
         );
         child.kill("SIGKILL");

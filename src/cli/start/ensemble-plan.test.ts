@@ -28,7 +28,7 @@ test("options set number, ports and data directory", () => {
 
 test.each([
   [["--servers", "2"], "--servers must be 1, 3 or 5, not 2."],
-  [["--client-port", "http"], "argument 'http' is invalid. It must be a whole number"],
+  [["--client-port", "http"], "argument 'http' is invalid. It must be an integer"],
   [["--client-port", "65534"], "--client-port must be a port from 1 to 65533, not 65534."],
   [["--prot", "1"], "unknown option '--prot'"],
   [["extra"], "too many arguments"],

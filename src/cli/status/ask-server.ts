@@ -32,7 +32,7 @@ export async function askState(server: ServerAddress, access: Access): Promise<S
     const reason = reasonOf(error);
     const mayNeedTls = access.tls === undefined && reason.startsWith("nothing arrived");
     const hint = mayNeedTls ? " (a port with TLS needs --client-configuration)" : "";
-    return withoutService("unreachable", `does not answer: ${reason}${hint}`);
+    return withoutService("unreachable", `does not respond: ${reason}${hint}`);
   }
 }
 
@@ -58,7 +58,7 @@ export async function askVitals(admin: string, { tls, timeoutMs }: Access): Prom
   });
 
   const vitals = vitalsIn(await text(response));
-  if (vitals === null) throw new Error(`its answer (HTTP ${response.statusCode}) has no metrics`);
+  if (vitals === null) throw new Error(`its response (HTTP ${response.statusCode}) has no metrics`);
   return vitals;
 }
 

@@ -49,7 +49,7 @@ const command = commandLine(
     "set one key of that file, such as -Dzookeeper.client.secure=true",
     (property, earlier: string[] | undefined) => [...(earlier ?? []), `-D${property}`],
   )
-  .option("--timeout <ms>", "how long to wait for each answer", integer(1, MAX_TIMEOUT_MS), 5000)
+  .option("--timeout <ms>", "how long to wait for each response", integer(1, MAX_TIMEOUT_MS), 5000)
   .option("--json", "print JSON");
 
 export const statusCommand = runnable(command, status);

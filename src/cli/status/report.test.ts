@@ -23,7 +23,7 @@ zk1:2181  leader           2  0x20000000a    0        2       -     -  -       Z
 zk2:2181  follower         2  0x200000007    3        2       -     -  -       ZooKeeper 3.9.4
 zk3:2181  not serving      -  -              -        -       -     -  -       -
 
-zk3:2181 has no leader, or has not got the leader's data yet.`);
+zk3:2181 has no leader, or has not received the leader's data yet.`);
 });
 
 test.each([

@@ -25,12 +25,15 @@ export function withoutService(role: string, problem: string): ServerState {
 /** Parses any answer to the four-letter word `srvr`. */
 export function parseSrvr(answer: string): ServerState {
   if (answer.includes("not currently serving")) {
-    return withoutService("not serving", "has no leader, or has not got the leader's data yet");
+    return withoutService(
+      "not serving",
+      "has no leader, or has not received the leader's data yet",
+    );
   }
   if (answer.includes("not in the whitelist")) {
     return withoutService(
       "unknown",
-      "refuses the four-letter word srvr; add it to 4lw.commands.whitelist",
+      "rejects the four-letter word srvr; add it to 4lw.commands.whitelist",
     );
   }
 
@@ -39,7 +42,7 @@ export function parseSrvr(answer: string): ServerState {
   const zxid = /^Zxid: (0x[\da-f]+)$/m.exec(answer)?.[1];
   const connections = /^Connections: (\d+)$/m.exec(answer)?.[1];
   if (version === undefined || role === undefined || zxid === undefined) {
-    return withoutService("unknown", "does not answer like a ZooKeeper server, or requires TLS");
+    return withoutService("unknown", "does not respond like a ZooKeeper server, or requires TLS");
   }
 
   // Zoetrope's version follows that of the ZooKeeper release which it is compatible with.
@@ -50,7 +53,7 @@ export function parseSrvr(answer: string): ServerState {
     version: ownVersion ?? version.replace(/-.*/, ""),
     zxid: BigInt(zxid),
     clients: connections === undefined ? null : Math.max(Number(connections) - 1, 0),
-    problem: role === "read-only" ? "has no quorum, and answers only reads" : null,
+    problem: role === "read-only" ? "has no quorum, and serves only reads" : null,
   };
 }
 

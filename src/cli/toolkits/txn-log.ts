@@ -30,7 +30,7 @@ const command = commandLine(
 export const txnLogCommand = runnable(command, async (path, { recover, yes, chop, zxid }) => {
   if (recover || yes) {
     throw new Refusal(
-      "--recover is not supported, because a new checksum would make damaged data look intact. " +
+      "--recover is not supported, because a new checksum would make corrupt data look intact. " +
         "A member of an ensemble repairs its files from the others when it starts. " +
         "For a single server, see: zoetrope cut --help",
     );

@@ -247,9 +247,9 @@ export class ConnectionCore {
     const { server } = this.#connection;
     const reasons = [...this.#failuresByServer.values()];
     if (server !== "" && !this.#failuresByServer.has(server)) {
-      reasons.push(`${server}: no answer yet`);
+      reasons.push(`${server}: no response yet`);
     }
-    return new Error(reasons.join("; ") || "no server has answered yet");
+    return new Error(reasons.join("; ") || "no server has responded yet");
   }
 
   /** Whether a server serves the session, so that requests are sent at the end of this turn. */
@@ -750,7 +750,7 @@ export class ConnectionCore {
       }
 
       if (this.#runner.isTimerOf(id, "connectTimeout")) {
-        this.#recordFailure(`no answer within ${delayMs} ms`);
+        this.#recordFailure(`no response within ${delayMs} ms`);
       }
       this.#runner.fire(id);
     });
@@ -771,7 +771,7 @@ export class ConnectionCore {
       level: "warn",
       message: `${this.#connection.server} is silent, trying another server`,
     });
-    this.#recordFailure(`no answer for ${limitMs} ms`);
+    this.#recordFailure(`no response for ${limitMs} ms`);
     this.#runner.fire(id);
   }
 

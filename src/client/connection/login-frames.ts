@@ -44,7 +44,7 @@ export class LoginFrames {
       const answer = this.#login.step(token);
       return answer === null ? "complete" : frameOf(answer);
     } catch (error) {
-      throw new StreamError(`The SASL login has failed: ${(error as Error).message}`);
+      throw new StreamError(`SASL authentication failed: ${(error as Error).message}`);
     }
   }
 }

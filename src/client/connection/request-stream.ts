@@ -400,7 +400,7 @@ export class RequestStream {
       );
     if (request.xid !== xid) {
       throw new StreamError(
-        `The server sent a reply with the xid ${xid}, but it should first have answered the ` +
+        `The server sent a reply with the xid ${xid}, but it should first have replied to the ` +
           `request with the xid ${request.xid} (${opName(request.op)})`,
       );
     }
@@ -488,7 +488,7 @@ export class RequestStream {
   #authReply(err: number): ReplyFact {
     const credentials = this.#unansweredCredentials.shift();
     if (credentials === undefined) {
-      throw new StreamError("The server answered a login (addAuth) that this client has not sent");
+      throw new StreamError("The server replied to an addAuth that this client did not send");
     }
 
     const { request } = credentials;

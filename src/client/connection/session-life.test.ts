@@ -316,7 +316,7 @@ test("connected() says why it does not connect", async (t) => {
   expect(error.message).toMatch(
     /^Timed out after 30000 ms without a connection \(.*s1[^;]*refused/i,
   );
-  expect(error.message).toMatch(/s2[^;]*no answer/);
+  expect(error.message).toMatch(/s2[^;]*no response/);
 
   expect(() => ensemble.connect({ timeoutMs: 1 } as object)).toThrow(
     "connect takes sessionTimeoutMs",

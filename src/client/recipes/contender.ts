@@ -55,7 +55,7 @@ const LOSS_TEXTS: Readonly<Record<LossReason, string>> = {
   lease: "the ensemble has not confirmed in time that the session is alive",
   node: "its node was deleted",
   session: "the session has expired",
-  refusal: "a server has refused the request that confirms that the session is alive",
+  refusal: "a server rejected the request that confirms that the session is alive",
   client: "the client has ended",
 };
 

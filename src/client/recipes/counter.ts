@@ -100,6 +100,6 @@ export class Counter {
   /** Returns the value, or throws if a JavaScript number cannot hold it exactly. */
   #requireExact(value: number): number {
     if (Number.isSafeInteger(value)) return value;
-    throw new RangeError(`The counter ${this.#path} takes whole numbers below 2^53, not ${value}.`);
+    throw new RangeError(`The counter ${this.#path} takes integers below 2^53, not ${value}.`);
   }
 }

@@ -50,6 +50,6 @@ export function copyRecipeData(path: string, data: Data): Buffer | null {
 /** @throws BadArguments unless the argument `name` is a whole number of at least 1 */
 export function requireCount(path: string, name: string, count: number): void {
   if (!Number.isInteger(count) || count < 1) {
-    throw new BadArguments(path, `${name} must be a whole number of at least 1, not ${count}`);
+    throw new BadArguments(path, `${name} must be an integer of at least 1, not ${count}`);
   }
 }

@@ -43,7 +43,7 @@ export const reconfig: Command = {
     const { data, stat } = await scope.zk.reconfig(change).catch((error: unknown) => {
       if (error instanceof BadArguments) {
         scope.printErrorLine(
-          "If you may change the configuration, the leader's log says why this is refused.",
+          "If you may change the configuration, the leader's log says why this was rejected.",
         );
       }
       throw error;

@@ -99,7 +99,7 @@ function label({ name, data, ephemeral }: TreeNode): string {
 export const watch: Command = {
   usage:
     "path # events from the path down, one a line; " +
-    "by itself until Ctrl-C, in the shell between other commands",
+    "as a single command until Ctrl-C, in the shell between other commands",
   options: "",
   minWords: 1,
   async run(scope, args) {

@@ -174,7 +174,7 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
 
     case "damaged":
       return (
-        `The files of ${name} are damaged, ` +
+        `The files of ${name} are corrupt, ` +
         "so it has no vote until a quorum of intact servers has repaired it."
       );
 
@@ -186,14 +186,14 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
 
     case "set aside":
       return (
-        `${capitalize(name)} has renamed its damaged files, and copies ` +
+        `${capitalize(name)} renamed its corrupt files and is copying ` +
         "the data from its leader."
       );
 
     case "scrubbed":
       return (
-        `${capitalize(name)} has found a damaged file while it was running, ` +
-        "and replaces it from memory."
+        `${capitalize(name)} found a corrupt file while it was running, ` +
+        "and is replacing it from memory."
       );
 
     case "sessions expired":
@@ -202,7 +202,7 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
     case "connections refused": {
       const connections = count === 1 ? "a connection" : `${count} connections`;
       return (
-        `${capitalize(name)} refused ${connections}${within}: a client's address had reached ` +
+        `${capitalize(name)} rejected ${connections}${within}: a client's address had reached ` +
         `the limit of ${value} (maxClientCnxns).`
       );
     }
@@ -210,7 +210,7 @@ export function noteSentence({ kind, server, fromMs, toMs, count, value, after }
     case "without leader":
       return (
         `${capitalize(name)} had no leader for ${formatDuration(toMs - fromMs)}; ` +
-        "the records given here do not tell why."
+        "these files do not show why."
       );
   }
 }

@@ -50,7 +50,7 @@ export function sentenceOf({ kind, fromMs, toMs, beganEarlier, faults, leader }:
       toMs === null ? "and has not come back" : `and was away for ${formatDuration(toMs - fromMs)}`;
     return `${capitalize(why)} ${outcome}.`;
   }
-  if (kind === "leads no longer") return `Server ${leader} leads no longer: ${why}.`;
+  if (kind === "leads no longer") return `Server ${leader} is no longer the leader: ${why}.`;
   if (toMs === null) return `No leader until the end: ${why}.`;
 
   const duration = formatDuration(toMs - fromMs);

@@ -102,7 +102,7 @@ export function readClientConfiguration(
   if (sasl === null && file !== null) {
     throw new StartError(
       "NO_LOGIN",
-      `The client cannot log in, because the JAAS file ${settings.jaasFile} has no section ` +
+      `The client cannot authenticate, because the JAAS file ${settings.jaasFile} has no section ` +
         `${section} with a username and a password.`,
     );
   }

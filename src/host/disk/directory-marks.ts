@@ -71,7 +71,7 @@ export function checkDirectories(dirs: DiskDirs, { member }: ServerRole): "log l
     const restored = shellWord(join(dirs.data, "restored"));
     const message =
       `${dirs.data} is a backup (${backupMark}). A server must not start on it, because it ` +
-      "would revive old sessions and give out the same zxids again. Make a data directory " +
+      "would revive old sessions and reuse the same zxids. Make a data directory " +
       `from it, and then set dataDir to ${restored}. For that, run: zoetrope restore ` +
       `${shellWord(dirs.data)} --to ${restored}`;
     throw new StartError("BACKUP", message);

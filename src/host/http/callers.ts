@@ -66,7 +66,7 @@ export function foreignPageRefusal(
       : [`http://${host}`, `https://${host}`, ...origins].includes(origin);
   if (!isFromAllowedPage) {
     return (
-      "Requests from web pages of other sites, and from links on such pages, are refused. To " +
+      "Requests from web pages of other sites, and from links on such pages, are rejected. To " +
       "allow a site, add it to zoetrope.adminOrigins"
     );
   }

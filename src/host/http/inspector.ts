@@ -125,7 +125,7 @@ for (const address of [location.host, ...others]) {
             "does not send its charts to this page: " +
               "see zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.",
           ),
-      tell("does not answer. Reload this page when the server runs again."),
+      tell("does not respond. Reload this page when the server runs again."),
     );
   };
 }

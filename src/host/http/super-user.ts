@@ -58,7 +58,7 @@ export function forSuperUser(
       let result: AuditEvent["result"] = "failure";
       try {
         if (refusal !== null) {
-          const message = `The command ${operation} is refused: ${refusal.reason}`;
+          const message = `The command ${operation} was rejected: ${refusal.reason}`;
           logger({ level: "warn", message, data: { ip } });
           return commandFailure(operation, refusal.status, refusal.reason);
         }
@@ -110,7 +110,7 @@ function logIn(
     const schemes = authentication.enforcedSchemes.join(" or ");
     return refuse(
       401,
-      `Not authenticated: clients must log in by ${schemes}, which this port does not offer`,
+      `Not authenticated: clients must use ${schemes}, which this port does not offer`,
     );
   }
 

@@ -73,13 +73,15 @@ test("a message that is repeated too often is only counted", () => {
 test("messages that differ in a client's text are limited too, and hide no others", () => {
   const { lines, clock, logger } = log();
   for (let i = 0; i < 3000; i++) {
-    logger({ level: "warn", message: `A client's login is refused: ${i.toString(36)}` });
+    logger({ level: "warn", message: `Client authentication failed: ${i.toString(36)}` });
   }
   logger({ level: "warn", message: "the leader is lost" });
   expect(lines).toHaveLength(201);
   clock.nowMs += 10_000;
-  logger({ level: "warn", message: "A client's login is refused: again" });
-  expect(lines[201]).toBe("2026-11-22T19:52:39.123Z WARN  A client's login ... suppressed=2800\n");
+  logger({ level: "warn", message: "Client authentication failed: again" });
+  expect(lines[201]).toBe(
+    "2026-11-22T19:52:39.123Z WARN  Client authentication failed ... suppressed=2800\n",
+  );
 });
 
 test("long messages and values are shortened", () => {

@@ -42,7 +42,7 @@ export function warnOfLowMemory(view: ServerView, logger: Logger): () => void {
     ),
     watch(
       "the tree has used most of zoetrope.treeMemory. When usedMiB reaches limitMiB, writes that " +
-        "make it larger are refused. Delete znodes, or give all servers more memory. " +
+        "make it larger are rejected. Delete znodes, or give all servers more memory. " +
         "The AdminServer's /commands/subtrees shows what fills the tree",
       () => view.treeMemory(),
     ),

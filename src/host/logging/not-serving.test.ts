@@ -24,7 +24,7 @@ test("a server that cannot serve logs the reason after two checks, then once per
   expect(logMessages).toMatchObject([
     {
       level: "warn",
-      message: "this server does not serve clients",
+      message: "this server is not serving clients",
       data: { why: expect.stringContaining("Not connected to: server 2") },
     },
   ]);

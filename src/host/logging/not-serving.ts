@@ -23,7 +23,7 @@ export function warnWhileNotServing(view: ServerView, logger: Logger): () => voi
     const { ok, why } = healthOf(view).ready;
     failedChecks = ok ? 0 : failedChecks + 1;
     if (failedChecks % CHECKS_PER_WARNING === CHECKS_BEFORE_WARNING) {
-      logger({ level: "warn", message: "this server does not serve clients", data: { why } });
+      logger({ level: "warn", message: "this server is not serving clients", data: { why } });
     }
   });
 }

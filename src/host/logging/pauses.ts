@@ -21,7 +21,7 @@ export function logPauses(logger: Logger): () => void {
 
     logger({
       level: "info",
-      message: "this server has stood still: it was frozen, got no CPU time, or was busy",
+      message: "the event loop stalled: this server was frozen, got no CPU time, or was busy",
       data: { atLeastMs },
     });
   }, CHECK_INTERVAL_MS).unref();

@@ -125,7 +125,7 @@ export class DescriptorBudget {
     const isFull = () => this.#candidateCount(port) > port.maxAnonymous;
     const oldest = isFull() ? this.#nextToGo(port) : undefined;
     if (oldest !== undefined && isFull()) {
-      const reason = `${port.maxAnonymous} newer connections have come, and no more fit into`;
+      const reason = `${port.maxAnonymous} newer connections arrived, and no more fit into`;
       this.#displace(oldest, port, `${reason} zoetrope.clientMemory.`);
     }
   }

@@ -117,7 +117,7 @@ test("a server that does not answer the login does not keep an election channel"
     caller,
     createServer((socket) => socket.on("data", () => vi.advanceTimersByTime(5000))),
   );
-  expect(caller.log).toEqual([expect.stringContaining("did not complete the login")]);
+  expect(caller.log).toEqual([expect.stringContaining("did not complete authentication")]);
 });
 
 // At the other end's FIN, Node replaces the socket's `write`, with which the login holds this
@@ -128,7 +128,9 @@ test("a server that ends the connection during the login loses it at once", asyn
     caller,
     createServer({ allowHalfOpen: true }, (socket) => socket.resume().end()),
   );
-  expect(caller.log).toEqual([expect.stringContaining("closed the connection during the login")]);
+  expect(caller.log).toEqual([
+    expect.stringContaining("closed the connection during authentication"),
+  ]);
 });
 
 test("after a refused login, late data is dropped and a late error does not end the process", async () => {

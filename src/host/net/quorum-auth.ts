@@ -111,7 +111,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
         case "connection.refuse":
           logger({
             level: "warn",
-            message: `A server's login on the ${port} port is refused: ${effect.reason}`,
+            message: `Server authentication failed on the ${port} port: ${effect.reason}`,
             data: { remote: { host: remoteAddress, port: remotePort } },
           });
           socket.destroy();

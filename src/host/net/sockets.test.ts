@@ -79,7 +79,7 @@ test("an address of another machine causes an error at once", async () => {
   host.listen({ type: "listen", port: "client", host: "192.0.2.1", number: 2181 });
   await expect.poll(() => inputs.length > 0).toBe(true);
   expect(inputs).toEqual([
-    { type: "LISTEN_FAILED", port: "client", error: "the address is not one of this machine" },
+    { type: "LISTEN_FAILED", port: "client", error: "the address does not belong to this machine" },
   ]);
 });
 

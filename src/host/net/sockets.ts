@@ -263,7 +263,7 @@ export class Sockets {
     const awaitsDns = host !== null && mayBeStaleName(host, error);
     if (awaitsDns && attempt % ATTEMPTS_PER_WARNING === 0) {
       const problem =
-        error.code === "EADDRNOTAVAIL" ? "leads to another machine" : "does not resolve";
+        error.code === "EADDRNOTAVAIL" ? "resolves to another machine" : "does not resolve";
       const message =
         `The ${port} port ${number} is not open yet: its host name ${host} ${problem}. ` +
         "It is tried again every second.";
@@ -317,7 +317,7 @@ export class Sockets {
     const socket = this.#options.transports[to].connect(host, port, ready, this.#onData);
 
     const cancelTimer = setLongTimeout(
-      () => socket.destroy(new Error(`no answer within ${timeoutMs} ms`)),
+      () => socket.destroy(new Error(`no response within ${timeoutMs} ms`)),
       timeoutMs,
     );
     socket.once("close", cancelTimer);
@@ -548,7 +548,7 @@ function describe(error: NodeJS.ErrnoException): string {
     case "EACCES":
       return "permission denied";
     case "EADDRNOTAVAIL":
-      return "the address is not one of this machine";
+      return "the address does not belong to this machine";
     default:
       return error.message;
   }

@@ -109,7 +109,7 @@ function hasSigned(issuer: X509Certificate, certificate: X509Certificate): boole
 }
 
 function ofAuthority({ subject }: X509Certificate, refusal: string): string {
-  return `the CA ${JSON.stringify(subject)} in its chain is refused: ${refusal}`;
+  return `the CA ${JSON.stringify(subject)} in its chain was rejected: ${refusal}`;
 }
 
 /** Why a certificate may not be used at this depth of a chain, where the peer's own is at 0. */

@@ -69,7 +69,7 @@ test.skipIf(!openssl)(
     );
     expect(() =>
       readCertificates({ ...settings, keyStoreLocation: file("old.jks") }, "ssl."),
-    ).toThrow("or it is damaged");
+    ).toThrow("or the store is corrupt");
 
     const key =
       /-----BEGIN [A-Z ]*PRIVATE KEY.+PRIVATE KEY-----/s.exec(readFileSync(pem, "utf8"))?.[0] ?? "";

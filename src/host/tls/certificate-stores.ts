@@ -218,7 +218,7 @@ function explainFailure<T>(bytes: Buffer, file: string, key: string, parse: () =
       throw unusable(
         file,
         key,
-        "the password of the store or of its key is wrong, or it is damaged",
+        "the password of the store or of its key is wrong, or the store is corrupt",
         error,
       );
     }

@@ -27,7 +27,7 @@ export function hostMismatch(
   }
 
   const names = certificate.subjectaltname ?? `CN=${certificate.subject?.CN}`;
-  return new Error(`it was made for ${names}, not for ${asked.join(" or ")}`);
+  return new Error(`it was issued for ${names}, not for ${asked.join(" or ")}`);
 }
 
 /** Node has no text for names that it cannot parse. Java also requires a scheme in a URI. */

@@ -140,7 +140,7 @@ export class LiveContext {
 
     const message =
       `A CA certificate in the trust store of ${this.#prefix}* has expired or expires soon. ` +
-      "This server goes on trusting it, but other programs may not: replace it.";
+      "This server still trusts it, but other programs may not: replace it.";
     this.#logger({ level: "warn", message });
   }
 

@@ -123,5 +123,5 @@ test.skipIf(!openssl)("an authority that expires while the server runs stays tru
   vi.setSystemTime(laterMs);
   vi.advanceTimersByTime(5000);
   expect(isTrustedLater()).toBe(true);
-  expect(told).toEqual([expect.stringContaining("goes on trusting it")]);
+  expect(told).toEqual([expect.stringContaining("still trusts it")]);
 });

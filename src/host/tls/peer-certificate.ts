@@ -54,7 +54,7 @@ export function certificateRefusal(
   const error = socket.authorized ? null : String(socket.authorizationError);
   const presented = presentedChain(socket);
   const own = presented[0];
-  if (own === undefined) return error ?? "it showed no certificate";
+  if (own === undefined) return error ?? "it presented no certificate";
 
   try {
     const trusted = parsedTrustStore(ca as readonly string[]);

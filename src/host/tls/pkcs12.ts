@@ -213,7 +213,7 @@ function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): 
   cipher.update(util.createBuffer(content.toString("latin1")));
   if (!cipher.finish())
     throw new Error(
-      "The PKCS#12 file cannot be decrypted: the password is wrong, or the file is damaged.",
+      "The PKCS#12 file cannot be decrypted: the password is wrong, or the file is corrupt.",
     );
   return Buffer.from(cipher.output.getBytes(), "latin1");
 }

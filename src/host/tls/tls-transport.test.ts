@@ -46,7 +46,7 @@ test.skipIf(!openssl)(
     plain.write("hello");
     await once(silent.resume(), "close");
     expect(logMessages.map(({ message }) => message)).toContain(
-      "A connection to the port for servers did not become secure: it sent nothing within 100 ms",
+      "The TLS handshake failed with a peer on the port for servers: it sent nothing within 100 ms",
     );
     expect(taken).toEqual(["hello"]);
     expect(plain.closed).toBe(false);
@@ -114,7 +114,7 @@ test.skipIf(!openssl)(
 
     expect(accepted).toHaveLength(1);
     expect(logMessages[0]!.message).toMatch(
-      /certificate for "elsewhere" is refused: it was made for DNS:elsewhere, not for/,
+      /certificate for "elsewhere" is refused: it was issued for DNS:elsewhere, not for/,
     );
 
     listening.close();

@@ -79,7 +79,9 @@ export class TlsTransport implements Transport {
   /** Logs why a handshake with another server failed, but not the same reason at every attempt. */
   #logFailure(server: string, error: NodeJS.ErrnoException): void {
     const { code, message } = error;
-    const reason = isBadSignature(error) ? `its certificate is refused: ${WRONG_ISSUER}` : message;
+    const reason = isBadSignature(error)
+      ? `its certificate was rejected: ${WRONG_ISSUER}`
+      : message;
 
     // An error such as ECONNREFUSED means that the server is down, which is no problem of TLS.
     const isSystemError = code?.startsWith("E") === true && !code.startsWith("ERR_");
@@ -92,7 +94,7 @@ export class TlsTransport implements Transport {
     this.#loggedFailures.set(server, { reason, atMs });
     this.#options.logger({
       level: "warn",
-      message: `No secure connection to ${server}: ${reason}`,
+      message: `An outgoing TLS handshake failed with ${server}: ${reason}`,
     });
   }
 
@@ -194,7 +196,7 @@ export class TlsTransport implements Transport {
     socket.once("secureConnect", async () => {
       const refusal = certificateRefusal(socket, context.options, "server");
       if (refusal !== null) {
-        socket.destroy(new Error(`its certificate is refused: ${refusal}`));
+        socket.destroy(new Error(`its certificate was rejected: ${refusal}`));
         return;
       }
 
@@ -207,7 +209,7 @@ export class TlsTransport implements Transport {
       const mayAskDns = settings.allowReverseDnsLookup && isIP(host) !== 0;
       if (mismatch !== undefined && !(mayAskDns && (await fitsNameOf(address, certificate, [])))) {
         socket.destroy(
-          new Error(`its certificate is refused: ${mismatch.message}. ${HOST_REMEDY}`),
+          new Error(`its certificate was rejected: ${mismatch.message}. ${HOST_REMEDY}`),
         );
         return;
       }
@@ -368,7 +370,7 @@ class Handshakes {
       return;
     }
 
-    const refusal = `${subjectOf(certificate)} is refused: ${mismatch.message}`;
+    const refusal = `${subjectOf(certificate)} was rejected: ${mismatch.message}`;
     if (!settings.allowReverseDnsLookup) {
       this.#finish(socket, `${refusal} (allowReverseDnsLookup=false)`);
       return;
@@ -403,13 +405,13 @@ class Handshakes {
     if (certificate?.raw === undefined) {
       return clientAuth === "want"
         ? { certificate: null }
-        : "it showed no certificate (clientAuth=need)";
+        : "it presented no certificate (clientAuth=need)";
     }
 
     const refusal = certificateRefusal(socket, this.#options.context.options, "client");
     return refusal === null
       ? { certificate: certificate.raw }
-      : `${subjectOf(certificate)} is refused: ${refusal}`;
+      : `${subjectOf(certificate)} was rejected: ${refusal}`;
   }
 
   #refuse(socket: Socket, reason: string): void {
@@ -423,7 +425,7 @@ class Handshakes {
     const remote = remoteOf(socket);
     logger({
       level: "warn",
-      message: `A connection to the ${portName} did not become secure: ${reason}`,
+      message: `The TLS handshake failed with a peer on the ${portName}: ${reason}`,
       data: { remote },
     });
   }
@@ -454,7 +456,9 @@ function explained(error: Error & { code?: string }): string {
       if (/x509v3_cache_extensions/.test(error.message)) {
         return "a certificate in its chain or in the trust store is malformed";
       }
-      return isBadSignature(error) ? `its certificate is refused: ${WRONG_ISSUER}` : error.message;
+      return isBadSignature(error)
+        ? `its certificate was rejected: ${WRONG_ISSUER}`
+        : error.message;
   }
 }
 

@@ -55,7 +55,7 @@ function describeProblems(view: ServerView, { diskHangs }: { diskHangs: boolean 
     .map(({ id, host, electionPort }) => `${id} (${host}:${electionPort})`);
   if (unreachable.length > 0) problems.push(`Not connected to: server ${unreachable.join(", ")}.`);
 
-  if (view.diskIsFull()) problems.push("Its disk is full: writes wait until there is room.");
+  if (view.diskIsFull()) problems.push("Its disk is full: writes wait for free space.");
 
   if (view.lacksFiles()) {
     problems.push("Its files have been removed. Do not stop it before it has written a snapshot.");

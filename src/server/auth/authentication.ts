@@ -178,7 +178,7 @@ export class Authentication {
     if (GssapiLogin.isFirstToken(token)) {
       if (this.#kerberos === null || kerberos === null) {
         return (
-          "it logs in with Kerberos, " +
+          "it authenticates with Kerberos, " +
           "and this server has no key for that (Krb5LoginModule in a JAAS file)"
         );
       }
@@ -189,7 +189,7 @@ export class Authentication {
     }
 
     if (saslUsers === null) {
-      return "it logs in with a SASL password, and this server has no users with passwords";
+      return "it authenticates with a SASL password, but this server has no such users";
     }
 
     return new DigestMd5Login(

@@ -72,7 +72,7 @@ describe("a DIGEST-MD5 login", () => {
       "bob",
       "secret",
       (token) => token.replace(/,nonce="./, ',nonce="x'),
-      "answered a different challenge",
+      "responded to a different challenge",
     ],
     [
       "a repeated response",

@@ -20,7 +20,7 @@ const FIRST_NONCE_COUNT = "00000001";
 /** Result of every token that arrives after the login was decided. */
 const ALREADY_DECIDED: AuthStep = {
   state: "refused",
-  reason: "it sent another SASL token after its login had ended",
+  reason: "it sent another SASL token after authentication had ended",
 };
 
 /**
@@ -85,7 +85,7 @@ export class DigestMd5Login implements AuthExchange {
     // A response that was recorded from another login, or made for another service, is worthless.
     const who = `SASL user ${JSON.stringify(username)}`;
     if (fields.nonce !== nonce || fields.nc !== FIRST_NONCE_COUNT) {
-      return refused(`${who} answered a different challenge than the one that this server sent`);
+      return refused(`${who} responded to a different challenge than this server sent`);
     }
 
     const { realm, uri } = this.#target;

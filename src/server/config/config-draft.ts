@@ -211,8 +211,8 @@ function unknownKeyWarning(place: Place, key: string, value: string): string {
   // Many guides recommend this key, so an operator may believe that it protects the server.
   if (key.endsWith("requireClientAuthScheme")) {
     return (
-      `${where}: ${key} does not make clients log in, neither here nor in Apache ZooKeeper. To ` +
-      "require a login, set sessionRequireClientSASLAuth=true."
+      `${where}: ${key} does not force clients to authenticate, here or in Apache ZooKeeper. To ` +
+      "require authentication, set sessionRequireClientSASLAuth=true."
     );
   }
 

@@ -184,7 +184,7 @@ describe("server addresses", () => {
 
 describe("a wrong value prevents the start and is reported with key, line and expected value", () => {
   test.each([
-    ["tickTime=soon", "tickTime", "a whole number of at least 1 (ms)"],
+    ["tickTime=soon", "tickTime", "an integer of at least 1 (ms)"],
     ["clientPort=70000", "clientPort", "a port from 1 to 65535, or 0 for none"],
     ["peerType=leader", "peerType", "participant or observer"],
     ["standaloneEnabled=1", "standaloneEnabled", "true or false"],
@@ -196,13 +196,13 @@ describe("a wrong value prevents the start and is reported with key, line and ex
       "host:quorumPort:electionPort[:participant|observer]" +
         "[;[[clientHost:]clientPort][;[clientHost:]secureClientPort]], IPv6 addresses in brackets",
     ],
-    ["server.x=zoo4:2888:3888", "server.x", "server.N with N a whole number from 0 to 2147483647"],
+    ["server.x=zoo4:2888:3888", "server.x", "server.N with N an integer from 0 to 2147483647"],
     ["server.4=zoo4:2888:2888", "server.4", "two different ports for the quorum and the election"],
     [
       "server.257=zoo4:2888:3888",
       "server.257",
       "server ids that do not differ by a multiple of 256, " +
-        "because servers 1 and 257 would give out the same session ids",
+        "because servers 1 and 257 would assign the same session ids",
     ],
     ["weight.9=2", "weight.9", "the id of a server.N line"],
     ["group.1=1:9", "group.1", "only ids that have a server.N line, but there is no server.9"],
@@ -433,25 +433,15 @@ describe("a wrong value with which Apache ZooKeeper starts", () => {
     ["forceSync=NO", { forceSync: true }, "yes or no", "the default"],
     ["enforceQuota=yes", { enforceQuota: false }, "true or false", "false"],
     ["digest.enabled=1", { digestEnabled: false }, "true or false", "false"],
-    [
-      "maxClientCnxns=-1",
-      { maxClientCnxns: 0 },
-      "a whole number of at least 0 (0 = no limit)",
-      "0",
-    ],
-    ["tickTime=-5", { tickTimeMs: 3000 }, "a whole number of at least 1 (ms)", "the default"],
+    ["maxClientCnxns=-1", { maxClientCnxns: 0 }, "an integer of at least 0 (0 = no limit)", "0"],
+    ["tickTime=-5", { tickTimeMs: 3000 }, "an integer of at least 1 (ms)", "the default"],
     [
       "snapCount=many",
       { snapCount: null },
-      "a whole number of at least 2 (transactions)",
+      "an integer of at least 2 (transactions)",
       "the default",
     ],
-    [
-      "preAllocSize=8",
-      { preAllocSizeBytes: 65_536 },
-      "a whole number of KiB from 64 to 2097151",
-      "64",
-    ],
+    ["preAllocSize=8", { preAllocSizeBytes: 65_536 }, "an integer of KiB from 64 to 2097151", "64"],
     [
       "jute.maxbuffer=1M",
       { juteMaxBuffer: 0xfffff },
@@ -605,7 +595,7 @@ describe("incomplete protection prevents the start", () => {
     );
     expect(config.enforcedAuthSchemes).toEqual(["sasl"]);
     expect(warnings).toEqual([
-      expect.stringContaining("clients have to log in by SASL, and none can"),
+      expect.stringContaining("clients must authenticate with SASL, but none can"),
     ]);
   });
 

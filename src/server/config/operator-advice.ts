@@ -87,7 +87,7 @@ function adviceForDamage(
   if (!config.standalone) {
     return (
       "Check that the other servers have a leader. If they have none, see " +
-      '"A majority is damaged" in docs/guide/troubleshoot.md. ' +
+      '"A majority is corrupt" in docs/guide/troubleshoot.md. ' +
       "If they have a leader, this server can take their data. Its present files are then " +
       "renamed, and writes that only these files have are lost. " +
       `For that, run: ${commandFor(config, "rejoin")}`
@@ -97,7 +97,7 @@ function adviceForDamage(
   if (wholeUpTo === undefined) {
     return (
       "This is the only server, so do not empty its directories. " +
-      "Put the missing or damaged snapshot back from a backup."
+      "Put the missing or corrupt snapshot back from a backup."
     );
   }
 
@@ -105,7 +105,7 @@ function adviceForDamage(
   return (
     `The history is complete up to ${last}. If a log has only been moved or compressed, put it ` +
     `back. Otherwise continue from ${last}, which loses every later write and keeps a copy of ` +
-    `the damaged files. For that, run: ${commandFor(config, `cut --after ${last}`)}`
+    `the corrupt files. To do that, run: ${commandFor(config, `cut --after ${last}`)}`
   );
 }
 

@@ -64,13 +64,13 @@ export class ServerLines {
     const id = parseServerId(number!);
     if (kind === "weight") {
       if (id === null || !/^\d{1,9}$/.test(value)) {
-        throw fail("weight.N=W with W a whole number of at least 0");
+        throw fail("weight.N=W with W an integer of at least 0");
       }
       this.weights.set(id, Number(value));
       return true;
     }
 
-    if (id === null) throw fail(`server.N with N a whole number from 0 to ${MAX_SERVER_ID}`);
+    if (id === null) throw fail(`server.N with N an integer from 0 to ${MAX_SERVER_ID}`);
     const spec = parseServerSpec(id, value);
     if (spec === null) throw fail(SERVER_SPEC_SHAPE);
 
@@ -128,7 +128,7 @@ export class ServerLines {
       if (other !== undefined) {
         throw fail(
           `server ids that do not differ by a multiple of 256, because servers ${other} and ` +
-            `${id} would give out the same session ids`,
+            `${id} would assign the same session ids`,
         );
       }
 

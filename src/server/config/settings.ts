@@ -60,9 +60,9 @@ export interface Settings
   readonly observerElectionDelayMs: number;
   /** An observer waits for a random time up to this before it connects. */
   readonly observerReconnectDelayMs: number;
-  /** Whether to try a server's next address if one does not answer in addressCheckTimeoutMs. */
+  /** Whether to try a server's next address if one does not reply in addressCheckTimeoutMs. */
   readonly addressCheckEnabled: boolean;
-  /** How long one of a server's several addresses may take to answer. */
+  /** How long one of a server's several addresses may take to respond. */
   readonly addressCheckTimeoutMs: number;
   /** Whether a single voter runs as a standalone server; otherwise it is an ensemble of one. */
   readonly standaloneEnabled: boolean;
@@ -108,13 +108,13 @@ export interface Settings
   readonly trustEmptySnapshot: boolean;
   /** The time between two purges of old snapshots and logs; 0: no automatic purge. */
   readonly purgeIntervalMs: number;
-  /** The monitoring commands that the client port answers; `*` stands for all. */
+  /** The monitoring commands that the client port accepts; `*` stands for all. */
   readonly fourLetterWordWhitelist: readonly string[];
   /** The maximum size of a client's request, which also limits the data of a znode. */
   readonly juteMaxBuffer: number;
   /** Bytes by which a txn may exceed juteMaxBuffer; null: the same size again. */
   readonly juteMaxBufferExtra: number | null;
-  /** Whether writes that exceed a hard quota are refused. */
+  /** Whether writes that exceed a hard quota are rejected. */
   readonly enforceQuota: boolean;
   /** Whether clients can create nodes with a time to live (TTL). */
   readonly extendedTypesEnabled: boolean;
@@ -141,7 +141,7 @@ export type MutableSettings = { -readonly [K in keyof Settings]: Settings[K] };
 
 /** The HTTP ports: the AdminServer, and the exporter of metrics for Prometheus. */
 export interface AdminSettings {
-  /** Whether the AdminServer runs, which answers monitoring commands over HTTP. */
+  /** Whether the AdminServer runs, which serves monitoring commands over HTTP. */
   readonly adminEnabled: boolean;
   /** The port of the AdminServer. */
   readonly adminPort: number;
@@ -206,10 +206,10 @@ export interface AuditSettings {
   readonly auditFormat: "text" | "json";
 }
 
-/** How clients and other servers log in. */
+/** How clients and other servers authenticate. */
 export interface AuthSettings {
   /**
-   * Whether clients can log in with a user name and a password
+   * Whether clients can authenticate with a user name and a password
    * (`DigestAuthenticationProvider.enabled`).
    */
   readonly digestLogins: boolean;
@@ -229,17 +229,17 @@ export interface AuthSettings {
   readonly authModules: readonly string[];
   /** Certificate subject of the client that bypasses all ACLs; null: none. */
   readonly x509SuperUser: string | null;
-  /** Whether clients must log in with one of `enforceAuthSchemes`. */
+  /** Whether clients must authenticate with one of `enforceAuthSchemes`. */
   readonly enforceAuth: boolean;
-  /** The login schemes that count for `enforceAuth`. */
+  /** The authentication schemes that count for `enforceAuth`. */
   readonly enforceAuthSchemes: readonly string[];
-  /** Whether clients must log in with SASL. This overrides `enforceAuth` and its schemes. */
+  /** Whether clients must authenticate with SASL. This overrides `enforceAuth` and its schemes. */
   readonly sessionRequireClientSaslAuth: boolean;
-  /** Whether a client whose SASL login failed may continue without that identity. */
+  /** Whether a client whose SASL authentication failed may continue without that identity. */
   readonly allowSaslFailedClients: boolean;
   /**
-   * File named by Java's `java.security.auth.login.config`: users for SASL logins, and this
-   * server's own login.
+   * File named by Java's `java.security.auth.login.config`: the SASL users, and this
+   * server's own credentials.
    */
   readonly jaasFile: string | null;
   /** The section of the JAAS file with the client users. */
@@ -260,22 +260,22 @@ export interface AuthSettings {
   readonly kerberosRemovesHost: boolean;
   /** Whether the identity of `name/host@REALM` lacks `@REALM`. */
   readonly kerberosRemovesRealm: boolean;
-  /** Whether this server accepts logins of other servers. */
+  /** Whether this server accepts the SASL authentication of other servers. */
   readonly quorumAuthEnabled: boolean;
-  /** Whether this server logs in when it connects to another server. */
+  /** Whether this server authenticates when it connects to another server. */
   readonly quorumLearnerRequiresSasl: boolean;
-  /** Whether this server refuses other servers that do not log in. */
+  /** Whether this server rejects other servers that do not authenticate. */
   readonly quorumServerRequiresSasl: boolean;
   /** The section of the JAAS file with this server's own name and password. */
   readonly quorumLearnerSection: string;
-  /** The section of the JAAS file with the users as which other servers may log in. */
+  /** The section of the JAAS file with the users as which other servers may authenticate. */
   readonly quorumServerSection: string;
 }
 
 /** Limits on the memory that clients and learners can make a server use. Sizes are in bytes. */
 export interface BudgetSettings {
   /**
-   * Unread answers and events, unfinished requests, identities and watches of all clients together.
+   * Unread responses and events, unfinished requests, identities and watches of all clients.
    * At the limit, the client that uses most is disconnected.
    */
   readonly clientMemoryBytes: number;
@@ -289,13 +289,13 @@ export interface BudgetSettings {
    */
   readonly maxIdentities: number;
   /**
-   * The longest list of children, or answer to a multiRead, that is sent to a client. A request for
-   * a longer one is refused.
+   * The longest list of children, or multiRead response, that is sent to a client. A request for
+   * a longer one is rejected.
    */
   readonly maxListBytes: number;
   /**
    * The paths of one session's ephemeral nodes, which its end deletes in one txn. Further ones are
-   * refused.
+   * rejected.
    */
   readonly maxEphemeralBytes: number;
   /**
@@ -303,7 +303,7 @@ export interface BudgetSettings {
    * synchronize again.
    */
   readonly learnerMemoryBytes: number;
-  /** The znodes with their ACLs. At the limit, a leader refuses writes that would add to them. */
+  /** The znodes with their ACLs. At the limit, a leader rejects writes that would add to them. */
   readonly treeMemoryBytes: number;
   /** The different ACLs among them. This follows from the size of the heap, and has no key. */
   readonly aclMemoryBytes: number;
@@ -324,7 +324,7 @@ export interface LimitSettings extends ConnectionThrottleSettings {
   readonly globalOutstandingLimit: number;
   /** From this number of requests in progress, the server stops reading from all connections. */
   readonly requestThrottleMaxRequests: number;
-  /** Requests that waited longer than this, in ms, before they could begin are refused. */
+  /** Requests that waited longer than this, in ms, before they could begin are rejected. */
   readonly throttledOpWaitTimeMs: number;
   /** Size in bytes above which a request counts as large; -1: none does. */
   readonly largeRequestThresholdBytes: number;
@@ -344,11 +344,11 @@ export interface ConnectionThrottleSettings {
   readonly throttleFillCount: number;
   /** The interval at which tokens are added. */
   readonly throttleFillTimeMs: number;
-  /** Interval at which the probability of a random refusal is adapted; -1: no random refusals. */
+  /** Interval at which the probability of a random rejection is adapted; -1: never reject. */
   readonly throttleFreezeTimeMs: number;
-  /** The step by which the probability of a random refusal rises. */
+  /** The step by which the probability of a random rejection rises. */
   readonly throttleDropIncrease: number;
-  /** The step by which the probability of a random refusal falls. */
+  /** The step by which the probability of a random rejection falls. */
   readonly throttleDropDecrease: number;
   /** The probability decreases while at most this fraction of the tokens is used. */
   readonly throttleDecreaseRatio: number;

@@ -287,7 +287,7 @@ export class DiskClient {
 
     if (!this.isFull) {
       this.#fullSinceMs = this.#lastAttemptMs;
-      const message = "The disk is full: writes wait until there is room, reads continue.";
+      const message = "The disk is full: writes wait for free space, and reads continue.";
       logger({ level: "error", message, data: { code: "DISK_FULL", file } });
     }
 
@@ -301,7 +301,7 @@ export class DiskClient {
 
     logger({
       level: "info",
-      message: "There is room on the disk again: writes continue.",
+      message: "Disk space is available again, so writes resume.",
       data: { tookMs },
     });
   }

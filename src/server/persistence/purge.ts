@@ -23,7 +23,7 @@ export function* purge(disk: DiskClient, retainCount: number, logger: Logger): J
 
   logger({
     level: "warn",
-    message: `Removing old snapshots and logs has failed: ${failure.message}`,
+    message: `Removing old snapshots and logs failed: ${failure.message}`,
     data: { code: failure.code },
   });
 }
@@ -56,7 +56,7 @@ export function* removeOldFiles(disk: DiskClient, retainCount: number, logger: L
   if (files.length === 0) return;
 
   const data = { code: "PURGE", files: files.map(({ area, file }) => `${area}/${file}`) };
-  logger({ level: "info", message: "Old snapshots and logs are removed.", data });
+  logger({ level: "info", message: "Removed old snapshots and logs.", data });
   for (const { area, file } of files) yield* remove(disk, area, file);
 }
 

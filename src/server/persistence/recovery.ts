@@ -441,7 +441,7 @@ export class Recovery {
 
     if (lastZxid !== NO_ZXID) {
       const data = { code: "REPLAYED", txns, lastZxid: formatZxid(lastZxid) };
-      logger({ level: "info", message: "Snapshot and log are loaded.", data });
+      logger({ level: "info", message: "Loaded the snapshot and the log.", data });
     }
 
     const isWhole = (unapplied.at(-1)?.zxid ?? database.lastProcessedZxid) === lastZxid;
@@ -470,8 +470,8 @@ export class Recovery {
 
     if (lastZxid > 0) {
       const message =
-        `These files are a copy that ends at ${formatZxid(lastZxid)}. The original went on to at ` +
-        `least ${formatZxid(mark.zxid)}, so later writes are missing here, as in any backup.`;
+        `These files are a copy that ends at ${formatZxid(lastZxid)}. The original continued to ` +
+        `at least ${formatZxid(mark.zxid)}, so later writes are missing here, as in any backup.`;
       logger({ level: "warn", message, data: { code: "EARLIER_COPY" } });
     }
 
@@ -684,8 +684,8 @@ export class Recovery {
     logger({
       level: "warn",
       message:
-        "The damaged snapshots and logs have been renamed. This server copies the data from " +
-        "its leader, and then votes again.",
+        "The old snapshots and logs were renamed. This server will copy the data from " +
+        "its leader and then vote again.",
       data: { code: "SET_ASIDE", files: this.#historyFiles.length, as: `${this.#asidePrefix}*` },
     });
     return { type: "FILES_SET_ASIDE" };
@@ -748,7 +748,7 @@ export class Recovery {
     const extent =
       zxid === NO_ZXID ? "" : ` It had the transactions up to at least ${formatZxid(zxid)}.`;
     const remedy =
-      "This server has no vote and serves nobody until it has been repaired. " +
+      "This server cannot vote or serve clients until it has been repaired. " +
       "That needs a quorum of other servers that are intact; until then its snapshots and logs " +
       "stay as they are.";
 

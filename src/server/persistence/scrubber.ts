@@ -179,7 +179,7 @@ export class Scrubber {
   giveUp(damage: StorageFailure): void {
     this.#logDamage(
       damage,
-      `The damage keeps returning, although ${MAX_REPAIRS} new snapshots were ` +
+      `The corruption keeps recurring, although ${MAX_REPAIRS} new snapshots were ` +
         "written. Replace the disk.",
     );
   }
@@ -198,7 +198,7 @@ export class Scrubber {
       if (code !== "ENOENT") {
         logger({
           level: "warn",
-          message: `The background check of the data files has failed: ${message}`,
+          message: `The background check of the data files failed: ${message}`,
           data: { code },
         });
       }
@@ -388,9 +388,9 @@ export class Scrubber {
       level: "warn",
       message:
         files.length === 0
-          ? "A new snapshot has replaced the missing files."
-          : "A new snapshot has replaced the damaged file. That file and the older ones have " +
-            "been renamed, and are no longer used.",
+          ? "A new snapshot replaced the missing files."
+          : "A new snapshot replaced the corrupt file. That file and the older ones were " +
+            "renamed and are no longer used.",
       data: { code: "SCRUB_REPAIRED", files: files.length, as: `${prefix}*` },
     });
     return { type: "SCRUB_ENDED" };

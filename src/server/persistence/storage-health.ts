@@ -38,7 +38,7 @@ export class StorageHealth {
     if (damage !== null) return damage.message;
 
     return this.#parts.epochs.isUnderRepair
-      ? "Its damaged files have been renamed, and it waits for the leader's data."
+      ? "Its corrupt files were renamed, and it is waiting for the leader's data."
       : null;
   }
 
@@ -48,10 +48,10 @@ export class StorageHealth {
 
     const { lastFailure } = this.#parts.snapshots;
     if (lastFailure !== null) {
-      troubles.push(`Its last snapshot has failed: ${lastFailure.message}.`);
+      troubles.push(`Its last snapshot failed: ${lastFailure.message}.`);
     }
     if (this.#services.chart.badRounds > MAX_REPAIRS) {
-      troubles.push("Its disk damages every new copy of its data.");
+      troubles.push("Its disk corrupts every new copy of its data.");
     }
 
     return troubles;

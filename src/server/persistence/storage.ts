@@ -229,7 +229,7 @@ export class Storage {
         this.#report({ type: "VOTE_REVOKED" });
       } else {
         const advice =
-          `The fault keeps returning, although this server was repaired ${MAX_REPAIRS} ` +
+          `The fault keeps recurring, although this server was repaired ${MAX_REPAIRS} ` +
           "times. Check this machine's memory.";
         this.#fail({ ...damage, advice });
       }

@@ -71,7 +71,7 @@ export function* verifyLog(log: LogCursor, durable: Zxid, mustReach: Zxid): Job 
     tail === null || (headless ? !isTornHeader(tail) : classifyTail(tail, lastZxid) === "corrupt");
   if (!isCorrupt && lastZxid >= mustReach) return;
 
-  const problem = isCorrupt ? "is damaged" : "ends too early";
+  const problem = isCorrupt ? "is corrupt" : "ends too early";
   const after = lastZxid < 0 ? "" : `, after ${formatZxid(lastZxid)}`;
   throw new DamageError({
     code: isCorrupt ? "CORRUPT_RECORD" : "LOG_GAP",

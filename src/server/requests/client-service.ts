@@ -615,7 +615,7 @@ export class ClientService {
       watchLimitNear: (watcher, bytes) =>
         connections.warn(watcher, "A client's watches take most of zoetrope.watchMemory", bytes),
       refused: (connection, reason, bytes) =>
-        connections.warn(connection, `A request is refused: ${reason}`, bytes),
+        connections.warn(connection, `A request was rejected: ${reason}`, bytes),
     });
   }
 

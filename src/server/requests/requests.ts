@@ -252,7 +252,7 @@ export class Requests implements Executor {
       if (connection.isOverflowing) {
         this.#connections.disconnect(
           connection,
-          "it does not read its answers",
+          "it does not read its responses",
           connection.unsentBytes,
         );
         return;
@@ -354,7 +354,7 @@ export class Requests implements Executor {
   #refuseKeeperWrite(connection: ClientConnection, request: PendingRequest, { zxid }: Txn): void {
     this.#connections.warn(
       connection,
-      "A request is refused, and its client is disconnected: the leader does not support " +
+      "A request was rejected, and its client was disconnected: the leader does not support " +
         "the writes of ClickHouse Keeper. Set zoetrope.keeperExtensions=true on all servers",
     );
     this.#answerWithCode(connection, request, ErrorCode.UNIMPLEMENTED, zxid);
@@ -465,7 +465,7 @@ export class Requests implements Executor {
   /** The connection stays open, because ClickHouse would repeat the request in a new session. */
   #refuseLength(connection: ClientConnection, xid: number, op: number, bytes: number): void {
     const message =
-      `A request is refused: it is longer than ${this.#options.config.juteMaxBuffer} bytes. ` +
+      `A request was rejected: it is longer than ${this.#options.config.juteMaxBuffer} bytes. ` +
       "Write fewer rows at once, or raise jute.maxbuffer on all servers";
     this.#connections.warn(connection, message, bytes);
     this.#refuse(connection, xid, op, ErrorCode.BADARGUMENTS);

@@ -91,7 +91,7 @@ export const SCENES: readonly Scene[] = [
       {
         say:
           "The leader's process is killed. " +
-          "Its connections break, so the others learn of it at once, and look for a new leader.",
+          "Its connections break, so the others notice immediately and look for a new leader.",
         act: (ensemble) => [{ do: "kill", server: remember(ensemble, leaderOf(ensemble)) }],
         until: (ensemble) => leaders(ensemble).length > 0 && allServe(ensemble),
       },
@@ -122,7 +122,7 @@ export const SCENES: readonly Scene[] = [
         say:
           "The leader's cables are pulled, and the client asks it to create /lost. " +
           "The leader writes the proposal to its log, but no follower can acknowledge it: " +
-          "the client gets no answer.",
+          "the client gets no response.",
         act: (ensemble) => [
           ...allCables(ensemble, recall(ensemble), "cut"),
           { do: "type", line: "create /lost x" },
@@ -134,7 +134,7 @@ export const SCENES: readonly Scene[] = [
       {
         say:
           "The other two are a quorum and have a leader of their own; the old one has stepped " +
-          "down, because no quorum answers it. The cables are plugged in again.",
+          "down, because no quorum responds. The cables are plugged in again.",
         act: (ensemble) => allCables(ensemble, recall(ensemble), "join"),
         until: (ensemble) => allServe(ensemble) && !hasTxn(ensemble, recall(ensemble), "logged"),
       },

@@ -129,10 +129,10 @@ test("a leader that fell silent is not said to be killed", () => {
 test("a leader that does not answer any more is not called the leader", () => {
   const stopped = {
     ...source(1, "leader", 0, [[100, "NEWLEADER_ACKED", "leading.broadcast"]]),
-    problem: "The server does not answer.",
+    problem: "The server does not respond.",
   };
   expect(headlineOf([stopped, leader])).toMatch(/^Server 3 has led/);
-  expect(headlineOf([stopped])).toBe("No server answers.");
+  expect(headlineOf([stopped])).toBe("No server responds.");
 
   const notAsked = { ...stopped, status: null, problem: NOT_ASKED };
   expect(headlineOf([notAsked])).toBe("Asking the servers …");
@@ -170,6 +170,6 @@ test("what a silent server has said about an earlier election is no cause, and a
     status: { server: 2, mode: "follower", leader: 1 } as Status,
   };
   expect(headlineOf([{ ...frozen, problem: "hangs" }, follower])).toBe(
-    "Server 1 was the leader, but does not answer this page.",
+    "Server 1 was the leader, but does not respond to this page.",
   );
 });

@@ -83,7 +83,7 @@ function headlineWithoutLeader(
   const leaderId = answering.find(({ status }) => status?.leader != null)?.status?.leader;
   const leader = sources.find(({ status }) => status !== null && status.server === leaderId);
   if (leader?.problem != null) {
-    return `Server ${leaderId} was the leader, but does not answer this page.`;
+    return `Server ${leaderId} was the leader, but does not respond to this page.`;
   }
   if (leader !== undefined) return "The leader is changing.";
   if (leaderId != null) {
@@ -94,7 +94,7 @@ function headlineWithoutLeader(
     ({ problem, status }) => problem === NOT_ASKED || (problem === null && status === null),
   );
   if (awaitsFirstAnswer) return "Asking the servers …";
-  if (answering.length === 0) return "No server answers.";
+  if (answering.length === 0) return "No server responds.";
 
   const reason = reasonOf(sources, Number.POSITIVE_INFINITY, "The election began");
   return `There is no leader, so no writes are accepted.${reason}`;

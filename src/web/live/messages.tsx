@@ -29,7 +29,7 @@ export function Messages({ sources }: { readonly sources: readonly Source[] }) {
     status === null ? [] : [status.server, ...status.members.map(({ id }) => id)],
   );
   const lanes = [...new Set(ids)].sort((a, b) => a - b).map(laneOf);
-  if (lanes.length === 0) return <p>No server has answered yet.</p>;
+  if (lanes.length === 0) return <p>No server has responded yet.</p>;
   if (lanes.length < 2) return <p>A server that runs alone exchanges no messages.</p>;
 
   const { arrows, marks } = exchangeOf(

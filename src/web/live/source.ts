@@ -92,8 +92,8 @@ const BROADCASTS_KEPT_MS = 60_000;
 
 /** The reasons why there is no answer, as the page shows them. */
 export const NOT_ASKED = "Asking the server …";
-export const UNREACHABLE = "The server does not answer.";
-const TIMED_OUT = `The server has not answered within ${REQUEST_TIMEOUT_MS / 1000} s.`;
+export const UNREACHABLE = "The server does not respond.";
+const TIMED_OUT = `The server did not respond within ${REQUEST_TIMEOUT_MS / 1000} s.`;
 
 /** One server. Its methods never reject: a failed request only sets `problem`. */
 export class Source {

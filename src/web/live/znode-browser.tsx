@@ -78,7 +78,7 @@ function Login({ znodes }: { readonly znodes: Znodes }) {
         onInput={({ currentTarget }) => setCredentials(currentTarget.value)}
       />
       <button type="submit" disabled={!credentials.includes(":")}>
-        Log in
+        Authenticate
       </button>
     </form>
   );

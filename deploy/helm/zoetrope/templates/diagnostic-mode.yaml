@@ -7,5 +7,5 @@ metadata:
   name: {{ $name }}-diagnostic-mode
   labels: { app: {{ $name }} }
 data:
-  # The numbers of the pods that run without a server, separated by blanks.
+  # The numbers of the pods that run without a server, separated by spaces.
   pods: {{ join " " .Values.diagnosticMode.pods | quote }}

@@ -183,7 +183,7 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
 
   expect(await run("cut", "@server")).toMatch(
     new RegExp(
-      String.raw`^@server/version-2/log\.10 is damaged at offset \d+.* ` +
+      String.raw`^@server/version-2/log\.10 is corrupt at offset \d+.* ` +
         String.raw`The history is complete up to 0x11\. ` +
         String.raw`After that point there are 6 complete transactions, 0x13 to 0x18, .*\n` +
         String.raw`.*cut --after 0x11 @server\nexit code 1$`,
@@ -191,7 +191,7 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
   );
 
   expect(await run("cut", "--after", "0x11", "@server")).toContain("exit code 0");
-  expect(await run("cut", "@server")).toBe("Nothing is damaged.\nexit code 0");
+  expect(await run("cut", "@server")).toBe("No corruption was found.\nexit code 0");
 
   expect(
     readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10")),

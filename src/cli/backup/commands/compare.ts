@@ -202,7 +202,7 @@ async function loadTree(
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
   if (snapshot === undefined) {
     throw new Refusal(
-      `${file} is a transaction log, which cannot be compared by itself. Give its ` +
+      `${file} is a transaction log, which cannot be compared on its own. Give its ` +
         "directory, or a snapshot.",
     );
   }

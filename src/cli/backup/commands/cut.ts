@@ -28,11 +28,11 @@ import { lockStoppedServers, verdictWhileRunning } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
-  `For a server that does not start because its transaction log is damaged. Shows where the damage
-  is, and which transactions would be lost if the log were cut off there. Without --after,
-  nothing is changed.
+  `For a server that does not start because its transaction log is corrupt. Shows where the
+  corruption is, and which transactions would be lost if the log were truncated there. Without
+  --after, nothing is changed.
 
-  --after is refused for a member of an ensemble, because a member repairs itself from the other
+  --after is rejected for a member of an ensemble, because a member repairs itself from the other
   servers.`,
 )
   .argument("<directory>")
@@ -65,7 +65,7 @@ export async function cut(
   if (config.epochFiles) {
     throw new Refusal(
       `${where} belongs to a member of an ensemble ` +
-        "(for a standalone server, give its zoo.cfg). A member gets what it lacks from the other " +
+        "(for a standalone server, give its zoo.cfg). A member repairs itself from the other " +
         `servers. If it does not start, run: ${commandFor(paths, "rejoin")}`,
     );
   }
@@ -83,7 +83,7 @@ export async function cut(
         ? ""
         : ` The original files (${files.join(", ")}) are kept in ${aside.data}.`;
     stdout.print(
-      `The log is cut. The server will start with the znodes as of ${formatZxid(after)}, ` +
+      `The log was truncated. The server will start with the znodes as of ${formatZxid(after)}, ` +
         `under the new zxid ${formatZxid(firstZxid)}. All sessions have ended.${copies}\n`,
     );
     return 0;
@@ -120,7 +120,7 @@ async function showDamage(
   const end = config.epochFiles
     ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
     : "";
-  stdout.print(`Nothing is damaged.${end}\n`);
+  stdout.print(`No corruption was found.${end}\n`);
   return 0;
 }
 

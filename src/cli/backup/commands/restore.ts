@@ -77,7 +77,7 @@ export const restoreCommandLine = commandLine(
   .option("--dry-run", "list what would be changed, and change nothing")
   .option(
     "--auth <scheme:credentials>",
-    "log in with these credentials, such as digest:super:password",
+    "authenticate with these credentials, such as digest:super:password",
   )
   .option(
     "--client-configuration <file>",
@@ -119,7 +119,7 @@ export async function restore(backup: string, options: Options): Promise<number>
     if (options.epoch === undefined) {
       printLine(
         "If servers have already run on an earlier restore of this backup, " +
-          "restore with a higher --epoch instead, or their clients will get no answer.",
+          "restore with a higher --epoch instead, or their clients will get no response.",
       );
     }
   }

@@ -112,10 +112,10 @@ export async function salvage(
     if (apply) {
       await applyPlan(plan, copies);
     } else if (shortage !== null) {
-      printLine(`Nothing has been changed. ${shortage}`);
+      printLine(`Nothing was changed. ${shortage}`);
     } else {
       printLine(
-        "Nothing has been changed. " +
+        "Nothing was changed. " +
           "To do it, add --apply, and --servers with the size of the ensemble.",
       );
     }
@@ -156,7 +156,7 @@ function printCopy({ where, dirs, origin, lastZxid, failure }: PlacedCopy): void
     : failure?.message;
   const restored = origin === "restored" ? " It has been restored." : "";
 
-  const state = withRealPaths(damage ?? "Nothing is damaged.", pathsOf(where, dirs));
+  const state = withRealPaths(damage ?? "No corruption was found.", pathsOf(where, dirs));
   printLine(`${where}: ${reach}. ${state}${restored}`);
 }
 
@@ -210,7 +210,7 @@ function shortageOf(best: Copy, given: number): string | null {
 function refusalOfPart(best: Copy, shortage: string): Refusal {
   const rejoin = commandFor({ file: best.where, dataDir: "", dataLogDir: "" }, "rejoin");
   return new Refusal(
-    `Nothing has been changed. ${shortage} ` +
+    `Nothing was changed. ${shortage} ` +
       "If the other servers have a leader, this one needs only their data. " +
       `For that, run: ${rejoin}`,
   );

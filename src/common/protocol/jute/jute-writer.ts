@@ -89,7 +89,7 @@ export class JuteWriter {
   long(value: number): void {
     assert(
       Number.isSafeInteger(value),
-      "A number that is encoded in 64 bits is a whole number between -2^53 and 2^53.",
+      "A number that is encoded in 64 bits is an integer between -2^53 and 2^53.",
     );
     const high = Math.floor(value / TWO_32);
     this.#reserve(8);

@@ -20,7 +20,7 @@ const subtrees = query({
 
     const depth = Number(args("depth") ?? DEFAULT_DEPTH);
     if (!Number.isInteger(depth) || depth < 1) {
-      throw new CommandError("depth must be a whole number, and at least 1.");
+      throw new CommandError("depth must be an integer, and at least 1.");
     }
 
     return view.largestSubtrees(path, depth);

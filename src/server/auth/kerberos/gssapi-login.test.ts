@@ -61,7 +61,7 @@ describe.each(recorded)("the login of $client", (login) => {
       identities: [identity],
     });
     expect(reason(play(service, tokensOf(login), login.timeMs + MINUTE_MS))).toMatch(
-      /^a Kerberos login of alice@.* was sent a second time/,
+      /^alice@.*'s Kerberos authenticator was sent twice/,
     );
   });
 

@@ -115,13 +115,11 @@ export class GssapiLogin implements AuthExchange {
         case "acknowledgement":
           return token.length === 0
             ? this.#offerLayer()
-            : refused(
-                "it sent a GSSAPI token with data, but this step of the login needs an empty one",
-              );
+            : refused("it sent a GSSAPI token with data, but this step needs an empty one");
         case "layer":
           return this.#acceptLayer(token);
         case "over":
-          return refused("it sent another SASL token after its login had ended");
+          return refused("it sent another SASL token after authentication had ended");
       }
     } catch (error) {
       if (!(error instanceof DerError)) throw error;
@@ -137,7 +135,7 @@ export class GssapiLogin implements AuthExchange {
     const isRequest =
       message.length > TOKEN_TYPE_BYTES && message.readUInt16BE() === TokenType.request;
     if (first.tag !== FIRST_TOKEN || !mechanism.encoded.equals(KERBEROS_OID) || !isRequest) {
-      return refused("its first GSSAPI token does not begin a Kerberos login");
+      return refused("its first GSSAPI token does not begin Kerberos authentication");
     }
 
     const client = this.#service.accept(message.subarray(TOKEN_TYPE_BYTES), this.#clock.wallMs());

@@ -100,7 +100,7 @@ export class KerberosService {
 
     const isFirstUse = this.#recordUse(request.authenticator.bytes, nowMs);
     if (!isFirstUse)
-      return `a Kerberos login of ${client} was sent a second time, which may be a replay attack`;
+      return `${client}'s Kerberos authenticator was sent twice, which may be a replay attack`;
 
     return { principal: client, sessionKey, authenticator };
   }

@@ -61,7 +61,7 @@ export const LIMIT_KEYS = {
   connection_throttle_fill_count: systemProperty("throttleFillCount", integer(1, "tokens")),
   connection_throttle_freeze_time: systemProperty(
     "throttleFreezeTimeMs",
-    integerFrom(-1, "ms, -1 = nothing is refused at random"),
+    integerFrom(-1, "ms, -1 = nothing is rejected at random"),
   ),
   connection_throttle_drop_increase: systemProperty("throttleDropIncrease", ratio),
   connection_throttle_drop_decrease: systemProperty("throttleDropDecrease", ratio),

@@ -13,6 +13,6 @@ test("an IPv6 address may name its zone", () => {
 test.for([integer, long])("a number is taken within the range that its message names", (kind) => {
   const { expected, parse } = kind(2, "ms", 9);
 
-  expect(expected).toBe("a whole number from 2 to 9 (ms)");
+  expect(expected).toBe("an integer from 2 to 9 (ms)");
   expect(["1", "2", "9", "10"].map(parse)).toEqual([undefined, 2, 9, undefined]);
 });

@@ -37,7 +37,7 @@ function javaInt(text: string): number {
 
 function describeRange(min: number, unit: string, max: number): string {
   const range = max === INT_MAX ? `of at least ${min}` : `from ${min} to ${max}`;
-  return `a whole number ${range}${unit === "" ? "" : ` (${unit})`}`;
+  return `an integer ${range}${unit === "" ? "" : ` (${unit})`}`;
 }
 
 /**
@@ -94,7 +94,7 @@ function intervalMs(text: string): number {
 
 /** A time such as `12` or `30m`, parsed as ms. A negative one means "never", like 0. */
 export const interval: ValueKind<number> = {
-  expected: "a whole number of hours, or one with the unit ms, s, m, h or d (0 = never)",
+  expected: "an integer of hours, or one with the unit ms, s, m, h or d (0 = never)",
   parse: (text) => (intervalMs(text) >= 0 ? intervalMs(text) : undefined),
   substitute: (text) => (intervalMs(text) < 0 ? { value: 0, description: "0" } : undefined),
 };
@@ -199,7 +199,7 @@ const MAX_KIB = 2_097_151;
 
 /** A size that is written in KiB, and parsed as bytes. */
 export const kibibytes: ValueKind<number> = {
-  expected: `a whole number of KiB from ${MIN_KIB} to ${MAX_KIB}`,
+  expected: `an integer of KiB from ${MIN_KIB} to ${MAX_KIB}`,
   parse: (value) => {
     const kib = integer(MIN_KIB, "", MAX_KIB).parse(value);
     return kib === undefined ? undefined : kib * 1024;

@@ -161,7 +161,7 @@ export function enforcedAuthSchemes(
   if (schemes.length === 0) {
     throw missing(
       "enforce.auth.schemes",
-      "the schemes that clients may log in by, because enforce.auth.enabled is set",
+      "the schemes that clients may authenticate with, because enforce.auth.enabled is set",
     );
   }
 
@@ -180,17 +180,17 @@ export function enforcedAuthSchemes(
     if (file !== null) {
       throw missing(
         `a SASL user in ${file}`,
-        `one in section ${settings.saslServerSection}, because clients have to log in by SASL`,
+        `one in section ${settings.saslServerSection}, because clients must authenticate with SASL`,
       );
     }
     warn(
-      "clients have to log in by SASL, and none can, " +
+      "clients must authenticate with SASL, but none can, " +
         "because no java.security.auth.login.config names a file with users.",
     );
   }
 
   if (schemes.includes("x509") && !hasTlsClients(settings)) {
-    throw missing("secureClientPort", "a port for TLS, because clients have to show certificates");
+    throw missing("secureClientPort", "a port for TLS, because clients must present certificates");
   }
 
   return schemes;
@@ -250,7 +250,7 @@ const UNSUPPORTED: ReadonlyMap<string, UnsupportedKey> = new Map(
     "ssl.quorum.context.supplier.class": { isRequested: isSet, consequence: CONTEXT_IGNORED },
     "ssl.authProvider": {
       isRequested: (value) => isSet(value) && value !== "x509",
-      consequence: "certificates would be judged by their signatures alone",
+      consequence: "certificates would be verified by their signatures alone",
     },
   }),
 );
@@ -265,7 +265,7 @@ const PROTECTIVE_WORDS: readonly (readonly [pattern: RegExp, meaning: string])[]
   [/hostnameVerification|verify\.?(host|peer|client)/i, "a check of certificates"],
   [/(require|enforce|need).*(auth|sasl|ssl|tls|cert)/i, "a required protection"],
   [/(auth|sasl|ssl|tls).*(require|enforce)|(ssl|tls)\.quorum\.enabled?$/i, "a required protection"],
-  [/client\.?auth(entication)?$|quorum.*enable\.?sasl/i, "a required login"],
+  [/client\.?auth(entication)?$|quorum.*enable\.?sasl/i, "required authentication"],
   [/^(ssl|tls)Quorum$|force\.?(https|ssl|tls)/i, "required encryption"],
   [/(ssl|tls|x509|sasl|auth|\bip).*((allow|deny|white|black)\.?list|denied)/i, "an access list"],
 ];
@@ -287,7 +287,7 @@ export function refuseUnknownProtection(place: Place, key: string, value: string
   const isOff = value.toLowerCase() === "none" || !isOn(value);
 
   const meaningIfOn = PROTECTIVE_WORDS.find(([pattern]) => resembles(pattern))?.[1];
-  const meaningIfOff = resembles(PROTECTS_IF_OFF) ? "a required login" : undefined;
+  const meaningIfOff = resembles(PROTECTS_IF_OFF) ? "required authentication" : undefined;
   const meaning = isOff ? meaningIfOff : meaningIfOn;
   if (meaning === undefined || value === "" || HARMLESS.test(key)) return;
 

@@ -335,7 +335,7 @@ export class LogReplay {
     return new DamageError({
       code: "CORRUPT_RECORD",
       message:
-        `log/${file.name} is damaged at offset ${length}, after transaction ${last}. The ` +
+        `log/${file.name} is corrupt at offset ${length}, after transaction ${last}. The ` +
         "part that cannot be read may contain acknowledged writes.",
       file: `log/${file.name}`,
       offset: length,

@@ -211,9 +211,9 @@ describe("a disk that fails", () => {
     expect(server.last("EPOCH_WRITTEN")).toMatchObject({ epoch: 4 });
 
     const told = server.logMessages.map(({ level, message }) => `${level} ${message}`);
-    expect(told.filter((line) => / (room|full)/.test(line))).toEqual([
-      "error The disk is full: writes wait until there is room, reads continue.",
-      "info There is room on the disk again: writes continue.",
+    expect(told.filter((line) => / (space|full)/.test(line))).toEqual([
+      "error The disk is full: writes wait for free space, and reads continue.",
+      "info Disk space is available again, so writes resume.",
     ]);
     expect(server.restarted().treeState).toBe(
       treeAfter([1, 2, 3, 4, 5].map((zxid) => createTxn(zxid).txn)),

@@ -435,7 +435,7 @@ export class ElectionChannels {
     if (sender.sid === peer) return false;
 
     const message =
-      "a different server answers at the address of a configured server; " +
+      "a different server responds at the address of a configured server; " +
       "correct the server.N lines";
     this.#options.logger({
       level: "warn",
@@ -519,7 +519,7 @@ export class ElectionChannels {
     if (refusal !== null) {
       this.#options.logger({
         level: "warn",
-        message: "a server was refused on the election port",
+        message: "a server was rejected on the election port",
         data: { sid, address: connection.address, reason: refusal },
       });
       this.#drop(socket);

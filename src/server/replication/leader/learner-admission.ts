@@ -87,7 +87,7 @@ export class LearnerAdmission {
       this.#refuse(
         handler,
         sid,
-        "another server with the same id is already connected and answers; check that each " +
+        "another server with the same id is already connected and responding; check that each " +
           "server has a different myid",
       );
       return;
@@ -115,7 +115,7 @@ export class LearnerAdmission {
   #refuse(handler: LearnerHandler, sid: ServerId, reason: string): void {
     this.#options.logger({
       level: "warn",
-      message: "a learner was refused",
+      message: "a learner was rejected",
       data: { sid, from: handler.from, reason },
     });
     handler.refuse(reason);

@@ -255,7 +255,7 @@ export class Primary implements Upstream {
       const data = { session: formatSessionId(request.sessionId), server: request.owner };
       this.#options.logger({
         level: "warn",
-        message: `A request is refused: ${exceededLimit}`,
+        message: `A request was rejected: ${exceededLimit}`,
         data,
       });
     }

@@ -457,7 +457,7 @@ export class LearnerRole implements Upstream {
       level: "error",
       message:
         "The leader has sent something that does not fit this server's history. This server " +
-        "drops the connection, and synchronizes again by itself.",
+        "drops the connection, and synchronizes again automatically.",
       data: { reason },
     });
     this.connection.lost(reason);

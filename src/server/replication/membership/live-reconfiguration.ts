@@ -432,7 +432,8 @@ export class LiveReconfiguration {
   ): string | ErrorCode {
     const { config, membership, peer, logger } = this.#options;
     const refuse = ({ err, reason }: Refusal): ErrorCode => {
-      if (mayChange) logger({ level: "warn", message: "a reconfig is refused", data: { reason } });
+      if (mayChange)
+        logger({ level: "warn", message: "a reconfig was rejected", data: { reason } });
       return err;
     };
 

@@ -247,7 +247,7 @@ test("a port that another program uses is named, and tried more and more rarely"
   expect(state.logMessages.map(({ data }) => data)).toEqual([
     { answer: "HTTP/1.1 400 Bad Request\r\n\r\n", nextAttemptInMs: 10_000 },
     { answer: "it closed the connection", nextAttemptInMs: 20_000 },
-    { answer: "no answer within 5000 ms", nextAttemptInMs: 40_000 },
+    { answer: "no response within 5000 ms", nextAttemptInMs: 40_000 },
   ]);
   expect(state.log).not.toContain("leave");
 

@@ -33,7 +33,7 @@ describe("limits of memory:", () => {
     for (let turn = 0; turn < 5; turn++) server.endTurn();
     expect(server.service.watches.watchCount).toBe(0);
     expect(server.logMessages.at(-1)).toMatchObject({
-      message: "A client is disconnected: its watches take too much memory (zoetrope.watchMemory)",
+      message: "A client was disconnected: its watches take too much memory (zoetrope.watchMemory)",
       data: { socket: client.socket },
     });
   });

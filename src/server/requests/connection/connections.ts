@@ -181,7 +181,7 @@ export class Connections {
     const session = sessionId !== NO_SESSION && { session: formatSessionId(sessionId) };
     this.#logger({
       level,
-      message: `A client's connection is dropped: ${reason}`,
+      message: `A client's connection was dropped: ${reason}`,
       data: { remote, socket, ...session },
     });
     this.step(connection, "BAD_BYTES");
@@ -222,7 +222,7 @@ export class Connections {
     const { socket, state } = connection;
     if (isClosed[state]) return;
 
-    this.warn(connection, `A client is disconnected: ${reason}`, bytes);
+    this.warn(connection, `A client was disconnected: ${reason}`, bytes);
     if (isServed[state]) {
       this.step(connection, "OVERFLOWED");
       return;

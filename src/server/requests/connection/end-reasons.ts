@@ -2,9 +2,9 @@
 import type { ConnectionEventType } from "./connection-table.ts";
 
 export const END_REASONS = {
-  closed: "the client has closed its session",
-  lost: "the client or the network has closed the connection",
-  silent: "this server has not heard from the client for its whole timeout",
+  closed: "the client closed its session",
+  lost: "the client or the network closed the connection",
+  silent: "this server heard nothing from the client within its timeout",
   expired: "the session has expired",
   gone: "the client asks for a session that has ended",
   moved: "the session has a newer connection",
@@ -13,9 +13,9 @@ export const END_REASONS = {
   unconfirmed: "no leader has confirmed the session in time",
   behind: "this server is too far behind its leader to have the session confirmed in time",
   unknownOutcome: "this server cannot tell whether a request has taken effect",
-  unsupported: "the client has sent a request that is not supported",
+  unsupported: "the client sent an unsupported request",
   stopping: "this server stops",
-  shed: "an operator has closed connections with shed_connections",
+  shed: "an operator closed connections with shed_connections",
 } as const;
 
 export type EndReason = keyof typeof END_REASONS;

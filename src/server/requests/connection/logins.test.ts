@@ -62,7 +62,7 @@ describe("a SASL login", () => {
       expect(server.connect().one(...sasl(token)).err).toBe(ErrorCode.AUTHFAILED);
       return server.logMessages.at(-1)?.message;
     };
-    expect(reasonFor(null, EMPTY)).toContain("this server has no users with passwords");
+    expect(reasonFor(null, EMPTY)).toContain("this server has no such users");
     expect(reasonFor(saslUsers, Buffer.from("60820100", "hex"))).toContain("Krb5LoginModule");
   });
 

@@ -162,7 +162,7 @@ export class Logins {
     this.#reply(connection, op, xid, ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH);
     this.#refuse(
       connection,
-      `it sent a request without logging in, but this server requires a login (${schemes})`,
+      `it sent a request without authenticating, but this server requires it (${schemes})`,
     );
   }
 
@@ -187,7 +187,7 @@ export class Logins {
     counters.authFailed++;
     logger({
       level: "warn",
-      message: `A client's login is refused: ${reason}`,
+      message: `Client authentication failed: ${reason}`,
       data: { remote, socket, session: `0x${sessionId.toString(16)}` },
     });
 
@@ -218,7 +218,7 @@ function identityLimitViolation(
   if (added.length === 0) return null;
 
   if (authInfo.length > maxIdentities)
-    return `it has logged in with ${maxIdentities} identities already, which is the limit`;
+    return `it already authenticated with ${maxIdentities} identities, which is the limit`;
 
   const maxBytes = maxIdentities * BYTES_PER_IDENTITY;
   if (identityBytes + encodedBytesOf(added) > maxBytes) {

@@ -60,7 +60,7 @@ test.each([
   other.send(Buffer.from(hex, "hex"));
   expect(other.closed).toBe(true);
   expect(server.logMessages.map(({ message }) => message)).toEqual([
-    `A client's connection is dropped: ${reason}`,
+    `A client's connection was dropped: ${reason}`,
   ]);
 });
 

@@ -440,7 +440,7 @@ export class SessionOpening {
       upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
       const cause = upstream.isBehind
         ? "it is too far behind its leader"
-        : "it gets no answer from a leader that has a quorum";
+        : "it gets no response from a leader that has a quorum";
       this.#connections.drop(
         connection,
         `this server cannot resume the session, because ${cause}`,

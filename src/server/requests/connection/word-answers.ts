@@ -16,7 +16,7 @@ import type { Connections } from "./connections.ts";
 
 const PART_CHARACTERS = threshold("word slice", 65_536, 200);
 
-const FAILED = "The command has failed. The server's log says why.\n";
+const FAILED = "The command failed. The server's log says why.\n";
 
 /**
  * The answer to a word, in short pieces that are computed while they are read. A piece that is null
@@ -118,7 +118,7 @@ export class WordAnswers {
       return { part, rest: "text" };
     } catch (error) {
       // A word changes neither the tree nor the log, so the server can go on without its answer.
-      const message = "A four-letter word could not be answered.";
+      const message = "A four-letter word failed.";
       this.#logger({ level: "error", message, data: { error: stackOf(error) } });
       return { part: part + FAILED, rest: "nothing" };
     }

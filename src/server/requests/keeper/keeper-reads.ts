@@ -283,7 +283,7 @@ export class KeeperReads {
   #refusesLength(connection: ClientConnection): boolean {
     if (!this.#isTooLong) return false;
 
-    const reason = "its answer is too long (zoetrope.maxListBytes)";
+    const reason = "its response is too long (zoetrope.maxListBytes)";
     this.#options.refused(connection, reason, this.#answerBytes);
     return true;
   }

@@ -415,7 +415,7 @@ export class Reads {
     const isForKeeper = hasKeeperOps || connection.dialect === "keeper";
 
     if (answerBytes > this.#maxListBytes) {
-      const reason = "the answer to its multiRead is too long (zoetrope.maxListBytes)";
+      const reason = "the response to its multiRead is too long (zoetrope.maxListBytes)";
       this.#options.refused(connection, reason, answerBytes);
 
       // Java's client reports this error too if an answer is too long for it. Pulsar then repeats
