@@ -31,7 +31,7 @@ export interface TraceCheck {
 
 const TRACE_NAME = /^trace[\w.-]*\.jsonl$/;
 
-/** The beginning of the finding about a crash (harness/processes/crashes.ts). */
+/** The beginning of a finding about a crash (harness/processes/crashes.ts), also in older runs. */
 const CRASH = /^server (\d+) (?:exited unexpectedly|ended by itself)/i;
 
 /** If the files of a stopped server are changed, its next start cannot continue the trace. */

@@ -138,7 +138,7 @@ export function blameKeeperRead(
     rule: "5 reads",
     anomaly: isSubtreeRead(operations.op[i]!)
       ? "wrong answer about a subtree"
-      : "wrong answer to a filtered list or a check",
+      : "wrong response to a filtered list or a check",
     summary:
       `Client ${operations.proc[i]} sent its ${request(operations, i)}. The response was: ` +
       `${actual}. But the server responded from ${stateAt(zxid)}, so it should have been: ` +
