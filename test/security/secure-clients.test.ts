@@ -138,16 +138,20 @@ username="bob" password="secret"; };`,
 
   test.for<[string, () => ConnectionOptions, string]>([
     ["no certificate", () => ({}), "it presented no certificate (clientAuth=need)"],
-    ["a foreign certificate", () => client("foreign"), 'its certificate for "foreign" is refused'],
+    [
+      "a foreign certificate",
+      () => client("foreign"),
+      'its certificate for "foreign" was rejected',
+    ],
     [
       "an expired certificate",
       () => client("expired"),
-      'its certificate for "expired" is refused: CERT_HAS_EXPIRED',
+      'its certificate for "expired" was rejected: CERT_HAS_EXPIRED',
     ],
     [
       "a revoked certificate",
       () => client("revoked"),
-      'its certificate for "revoked" is refused: CERT_REVOKED',
+      'its certificate for "revoked" was rejected: CERT_REVOKED',
     ],
     [
       "an old protocol",

@@ -148,7 +148,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
     ];
 
     for (const [pem, message] of [
-      [unknown, 'its certificate for "foreign" is refused'],
+      [unknown, 'its certificate for "foreign" was rejected'],
       [elsewhere, "it was issued for IP Address:192.0.2.1, not for 127.0.0.1"],
     ] as const) {
       third.set("ssl.quorum.keyStore.location", pem);

@@ -78,7 +78,7 @@ test.skipIf(!openssl)(
     expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
 
     const refusals = told.flatMap(
-      (message) => message.split('its certificate for "home" is refused: ')[1] ?? [],
+      (message) => message.split('its certificate for "home" was rejected: ')[1] ?? [],
     );
     // The reason for an unknown issuer depends on the version of OpenSSL.
     const unknownIssuer = expect.stringMatching(/^[A-Z_]+$|has not been signed by that CA/);

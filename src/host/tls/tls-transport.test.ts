@@ -114,7 +114,7 @@ test.skipIf(!openssl)(
 
     expect(accepted).toHaveLength(1);
     expect(logMessages[0]!.message).toMatch(
-      /certificate for "elsewhere" is refused: it was issued for DNS:elsewhere, not for/,
+      /certificate for "elsewhere" was rejected: it was issued for DNS:elsewhere, not for/,
     );
 
     listening.close();

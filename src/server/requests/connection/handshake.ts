@@ -162,6 +162,6 @@ export function unsupportedFraming(bytes: Buffer, start: number, end: number): s
 
   return (
     `ClickHouse asks for ${setting}, which Zoetrope does not support. ` +
-    `Set <${setting}> to false in the section <zookeeper> of ClickHouse's configuration`
+    `Set <${setting}> to false in the <zookeeper> section of ClickHouse's configuration`
   );
 }
