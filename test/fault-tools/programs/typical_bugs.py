@@ -129,6 +129,10 @@ def stale():
 
     def hand_over():
         written = writer.set("/order", b"").version
+
+        # The other channel takes a while. Otherwise a busy machine could expose the bug before the
+        # fault does.
+        time.sleep(0.1)
         if not IS_BUGGY:
             reader.sync("/order")
         if reader.exists("/order").version < written:
