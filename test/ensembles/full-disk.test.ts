@@ -77,7 +77,7 @@ test.runIf(mayMount)(
       });
       await moreWrites();
       freeDisk(victim.filesDir);
-      await until("the server to go on", () => / INFO {2}There is room /.test(victim.log), {
+      await until("the server to go on", () => / INFO {2}Disk space is /.test(victim.log), {
         timeoutMs: 30_000,
       });
       await ensemble.serves();

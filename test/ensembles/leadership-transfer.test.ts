@@ -78,7 +78,7 @@ test("each server becomes the leader in turn; no request fails, and no client lo
   expect(await lead("3", "--admin", `${nobody},${second}`)).toEqual({
     exitCode: 1,
     output:
-      `${nobody}: it does not answer: connect ECONNREFUSED ${nobody}.\n${second}: ` +
+      `${nobody}: it does not respond: connect ECONNREFUSED ${nobody}.\n${second}: ` +
       "Only the leader can do this: send the request to server 1.\n" +
       "Name the leader's AdminServer with --admin.",
   });
