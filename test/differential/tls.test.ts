@@ -271,8 +271,7 @@ describe.skipIf(!installed)(
         expect.arrayContaining(["root.authority.admin", "root.authority.namesake", "listed.host"]),
       );
       expect(await reachedBy(file("generated.pem"), chains)).toEqual(ours);
-      // See docs/deviations.md.
-      expect(ours).toEqual(theirs.filter((name) => !/^intermediate.*namesake$/.test(name)));
+      expect(ours).toEqual(theirs);
     });
 
     test.each([
