@@ -52,6 +52,7 @@ const ODDITIES = [
   "has the key of its issuer",
   "has only a common name",
   "has only an address as its common name",
+  "has only a wildcard as its common name",
   "permits only other addresses",
   "excludes the peer's common name",
 ] as const;
@@ -160,6 +161,9 @@ function namesFor(
   if (is("has only a common name")) return { name, alternatives: [] };
   if (is("has only an address as its common name") && name === "peer") {
     return { name: "127.0.0.1", alternatives: [] };
+  }
+  if (is("has only a wildcard as its common name") && name === "peer") {
+    return { name: "*.peer.test", alternatives: [] };
   }
   return { name };
 }

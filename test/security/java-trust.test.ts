@@ -246,6 +246,11 @@ test.skipIf(!javaCompiler)(
   180_000,
 );
 
+test("a CA cannot evade its name constraints with a wildcard, although Java lets it", async () => {
+  const chosen = underIssuer("permits only other names", "has only a wildcard as its common name");
+  expect(await ourVerdict(buildChain(chosen), "client")).toContain("has name constraints");
+});
+
 test("the search for an issuer ends if two authorities have signed each other", async () => {
   for (const peer of ["client", "server"] as const) {
     expect(await ourVerdict(forgeryUnderCrossSigning(), peer)).toContain("was rejected");

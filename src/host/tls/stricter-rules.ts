@@ -1,7 +1,8 @@
 /**
  * The rules by which Java rejects a chain that OpenSSL accepts. They apply to every chain, whether
  * OpenSSL or certificate-path.ts has validated it. As in Java, they do not apply to the trusted
- * authority itself. test/security/java-trust.test.ts compares the results with a JVM.
+ * authority itself. Where Java's rule is intricate, ours is simpler and rejects more
+ * (docs/deviations.md). test/security/java-trust.test.ts compares the results with a JVM.
  *
  * A *path* is the peer's certificate and its issuers below the trusted authority, in DER. Each
  * function returns why it rejects its argument, or null. It throws DerError for malformed DER.
@@ -17,9 +18,14 @@ const KNOWN_TO_JAVA: readonly string[] = Object.values(Extension);
 /** The DER tags of two kinds of GeneralName (RFC 5280, 4.2.1.6). */
 const NameTag = { dns: 0x82, ip: 0x87 };
 
+const MAY_MATCH_HOST = /^[\w.-]+$|\*/;
+
+/** Two or more labels, none of which begins or ends with a hyphen. */
+const PLAIN_DNS_NAME = /^\w+(-+\w+)*(\.\w+(-+\w+)*)+$/;
+
 const ANY_POLICY = "2.5.29.32.0";
 
-/** The DER tag of `requireExplicitPolicy` in the extension policyConstraints. */
+/** The DER tag of `requireExplicitPolicy` in the policyConstraints extension. */
 const REQUIRES_POLICY_TAG = 0x80;
 
 export function stricterRefusal(path: readonly Buffer[]): string | null {
@@ -41,14 +47,14 @@ function itemsOf(der: Buffer, extension: string): DerValue[] {
   return value === undefined ? [] : derChildren(readDer(value));
 }
 
-/** The result lacks its grammatical subject, as in "has …". */
+/** Checks one certificate's version, subject and critical extensions. The result is "has …". */
 function formRefusal(der: Buffer): string | null {
   const extensions = extensionsOf(der);
   const isCritical = (extension: string) => extensions.get(extension)?.isCritical === true;
 
   const version = versionOf(der);
   if (version > 3 || (version < 3 && extensions.size > 0)) {
-    return `has the X.509 version ${version}, but needs version 3`;
+    return `has X.509 version ${version}, but needs version 3`;
   }
 
   const unknown = [...extensions.keys()].find(
@@ -71,27 +77,29 @@ function formRefusal(der: Buffer): string | null {
 
 /**
  * A common name can serve as a host name, so name constraints must apply to it. OpenSSL applies
- * them only to a DNS name with a dot. Without this rule, a CA that is limited to one domain could
- * issue a certificate for "zk1" or for any address.
+ * them only to a plain DNS name with a dot. Without this rule, a CA that is limited to one domain
+ * could issue a certificate for "zk1", for "*.other.org" or for any address.
  */
-function commonNameRefusal([own, ...authorities]: readonly Buffer[]): string | null {
+function commonNameRefusal([leaf, ...authorities]: readonly Buffer[]): string | null {
   const subtrees = authorities
     .flatMap((der) => itemsOf(der, Extension.nameConstraints))
     .flatMap((permittedOrExcluded) => derChildren(permittedOrExcluded));
   if (subtrees.length === 0) return null;
 
   // A common name does not count if there is an alternative name of its kind.
-  const alternatives = itemsOf(own!, Extension.alternativeNames);
+  const alternatives = itemsOf(leaf!, Extension.alternativeNames);
   const isUnchecked = (tag: number) =>
     subtrees.some((subtree) => derChild(subtree, 0).tag === tag) &&
     !alternatives.some((name) => name.tag === tag);
 
-  const escapesConstraints = (name: string | null) =>
-    name !== null && isIP(name) !== 0
-      ? isUnchecked(NameTag.ip)
-      : isUnchecked(NameTag.dns) && (name === null || /^[\w*-]+$/.test(name));
+  const escapesConstraints = (name: string | null): boolean => {
+    // An ambiguous name could be read as anything.
+    if (name === null) return isUnchecked(NameTag.ip) || isUnchecked(NameTag.dns);
+    if (isIP(name) !== 0) return isUnchecked(NameTag.ip);
+    return isUnchecked(NameTag.dns) && MAY_MATCH_HOST.test(name) && !PLAIN_DNS_NAME.test(name);
+  };
 
-  return commonNamesOf(own!).some(escapesConstraints)
+  return commonNamesOf(leaf!).some(escapesConstraints)
     ? "a CA in its chain has name constraints, so it needs its name in a subjectAltName"
     : null;
 }
