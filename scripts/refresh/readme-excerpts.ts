@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
 import { titleOf } from "../../linearizability/checker/findings/promises.ts";
-import { required } from "../../src/common/assert.ts";
+import { assert } from "../../src/common/assert.ts";
 import { checkRecordedRun } from "../site/demos.ts";
 
 export const README = inCheckout("README.md");
@@ -15,7 +15,7 @@ export const README = inCheckout("README.md");
 /** GitHub shows about this many columns of a code block without scrolling. */
 const MAX_COLUMNS = 100;
 
-/** The beginnings of the first and of the last line of a passage, without indentation. */
+/** Prefixes of a passage's first and last lines, without indentation. */
 type Passage = readonly [first: string, last: string];
 
 /** Returns the README with the current text between the markers of each excerpt. */
@@ -52,8 +52,9 @@ async function violation(): Promise<string> {
   const remove = () => rmSync(folder, { recursive: true });
   const { judgement, report } = await checkRecordedRun("violation", folder).finally(remove);
 
-  const narrative = required(report.narrative, "The recorded run has a violation.");
+  const narrative = report.narrative ?? [];
   const last = narrative.findIndex((line) => line.includes("←"));
+  assert(last >= 0, "The report of the recorded run marks an operation with an arrow.");
 
   const title = `VIOLATION ${titleOf(judgement.violations[0]!)}`;
   const lines = [title, ...narrative.slice(0, last + 1).map((line) => `  ${line}`)];
@@ -61,7 +62,7 @@ async function violation(): Promise<string> {
 }
 
 /**
- * Passages of a source file, in its order, below a comment with its path.
+ * Passages of a source file, in source order, below a comment with its path.
  * @throws Error if the file no longer has one of them
  */
 function quote(file: string, passages: readonly Passage[]): string[] {
@@ -89,6 +90,8 @@ function wrapped(line: string): string[] {
 
   const fitting = line.slice(0, MAX_COLUMNS + 1).replace(/\([^)]*$/, "");
   const end = fitting.lastIndexOf(" ");
+  if (fitting.slice(0, end).trim() === "") return [line];
+
   return [line.slice(0, end).trimEnd(), ...wrapped(`      ${line.slice(end + 1)}`)];
 }
 
