@@ -151,6 +151,9 @@ export class Suspicion {
   /** A synchronization that has received nothing for a long time, although its leader is alive. */
   #stalledSync: { readonly leader: ServerId; readonly link: PacketLink } | null = null;
 
+  /** For how many beats in a row the leader should have been sending its history. */
+  #expectingBeats = 0;
+
   #assessment: Assessment | null = null;
 
   constructor(options: SuspicionOptions) {
@@ -392,21 +395,28 @@ export class Suspicion {
    * small, so the usual cause is a network that drops large packets.
    */
   #watchSynchronization(): void {
-    const { peer, environment, logger, learnsFrom } = this.#options;
+    const { config, peer, environment, logger, learnsFrom } = this.#options;
     const leader = learnsFrom();
     const link = leader === null ? undefined : this.#linkTo(leader);
+    const isReceiving = RECEIVING_STATES.some((state) => peer.matches(state));
 
     const wasStalled = this.#stalledSync !== null;
     this.#stalledSync = null;
-    if (leader === null || link === undefined) return;
+    if (leader === null || link === undefined || !isReceiving) {
+      this.#expectingBeats = 0;
+      return;
+    }
+
+    // The link is also quiet while either server is paused or waits for its disk, or while the
+    // network drops everything. That time is no evidence.
+    const isExpecting = !link.isPaused && this.#shouldBeSending(leader);
+    this.#expectingBeats = isExpecting ? this.#expectingBeats + 1 : 0;
 
     // The synchronization is given up after initLimit, and the stall must be noticed before that.
+    const limitMs = this.chart.context.initLimitMs / 2;
     const quietMs = Math.round(environment.monotonicMs() - link.lastActivityMs);
-    const isStalled =
-      quietMs >= this.chart.context.initLimitMs / 2 &&
-      RECEIVING_STATES.some((state) => peer.matches(state)) &&
-      (wasStalled || this.#shouldBeSending(leader));
-    if (!isStalled) return;
+    const hasEvidence = wasStalled || this.#expectingBeats * beatMsOf(config) >= limitMs;
+    if (quietMs < limitMs || !hasEvidence) return;
 
     this.#stalledSync = { leader, link };
     if (wasStalled) return;
@@ -417,11 +427,11 @@ export class Suspicion {
     logger({ level: "error", message, data: { code: "SYNC_STALLED", leader, quietMs } });
   }
 
-  /** Whether a leader's heartbeats show that it waits neither for a quorum nor for its disk. */
+  /** Whether recent heartbeats show that a leader waits neither for a quorum nor for its disk. */
   #shouldBeSending(leader: ServerId): boolean {
     const { peer, port } = this.#options;
     const detector = port.detectors.get(leader);
-    const heartbeat = detector?.isSilent === false ? detector.latest : null;
+    const heartbeat = detector?.isRecent ? detector.latest : null;
 
     // A leader stores the new epoch as its current one when its synchronization begins.
     return (

@@ -45,6 +45,11 @@ export class FailureDetector {
     return this.quietBeats >= this.limitBeats;
   }
 
+  /** Whether the peer has missed no heartbeat. One may be a beat late, because of jitter. */
+  get isRecent(): boolean {
+    return !this.#seemsDown && this.quietBeats <= this.limitBeats / BEATS_OF_SILENCE + 1;
+  }
+
   /** Whether the peer is overdue, or has sent nothing since its connection ended. */
   get isSilent(): boolean {
     return this.#seemsDown || this.isOverdue;

@@ -103,6 +103,11 @@ export class PacketLink {
     return this.#lastActivityMs;
   }
 
+  /** Whether this end has stopped reading, because it cannot keep up. */
+  get isPaused(): boolean {
+    return this.#isPaused;
+  }
+
   /** Lets the time limits count from `atMs`, usually because data has arrived. */
   markActive(atMs: number): void {
     this.#lastActivityMs = atMs;
