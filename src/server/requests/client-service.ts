@@ -642,7 +642,13 @@ export class ClientService {
       },
       expired: (id) => {
         const connection = bySession.get(id);
-        if (connection !== undefined) this.#sessionClosed(connection);
+        if (connection === undefined) return;
+
+        if (awaitsSession[connection.state]) {
+          this.#openings.localSessionExpired(connection);
+        } else {
+          this.#sessionClosed(connection);
+        }
       },
     });
   }

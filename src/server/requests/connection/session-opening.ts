@@ -270,6 +270,15 @@ export class SessionOpening {
     if (this.#upstream !== null && isPostponed) this.#revalidate(connection, this.#upstream);
   }
 
+  /**
+   * The local session for which this connection waits has timed out here. Its upgrade may be
+   * committed but not applied yet, so only the leader can say whether the session has ended.
+   */
+  localSessionExpired(connection: ClientConnection): void {
+    const isAsked = this.#pendingRevalidations.has(connection.sessionId);
+    if (this.#upstream !== null && !isAsked) this.#ask(connection, this.#upstream);
+  }
+
   /** The ensemble has confirmed the session, so its client gets the ConnectResponse. */
   confirm(connection: ClientConnection): void {
     // This server may have learned of the session only since the request.
@@ -465,8 +474,9 @@ export class SessionOpening {
   }
 
   /** Asks the upstream whether the session is alive, and for its move to this connection. */
-  #revalidate({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
+  #revalidate(connection: ClientConnection, upstream: Upstream): void {
     const { config, database } = this.#options;
+    const { sessionId } = connection;
 
     // No write of an earlier connection may take effect after the client has its answer. A move is
     // ordered after those writes. But local sessions (known only to this server) and those of a
@@ -474,6 +484,10 @@ export class SessionOpening {
     const isLocal = config.localSessionsEnabled && !database.sessions.has(sessionId);
     if ((isLocal || upstream.mode === "standalone") && this.#orphans.has(sessionId)) return;
 
+    this.#ask(connection, upstream);
+  }
+
+  #ask({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
     this.#pendingRevalidations.set(sessionId, (this.#pendingRevalidations.get(sessionId) ?? 0) + 1);
     upstream.revalidate(sessionId, timeoutMs);
   }
