@@ -487,18 +487,18 @@ export class Primary implements Upstream {
     if (!this.#beginExpiryCheck(nowMs)) return;
 
     const expired = this.tracker.expire(nowMs);
-    for (const id of expired) {
-      this.#options.counters.sessionsExpired++;
-      this.closeSession(id);
-    }
+    if (expired.length === 0) return;
 
-    if (expired.length > 0) {
-      this.#options.logger({
-        level: "info",
-        message: "sessions expired",
-        data: { count: expired.length },
-      });
-    }
+    // The waiting requests of these sessions will now be rejected. Their clients must not learn
+    // that before the closeSession is committed, so it goes ahead of all waiting requests.
+    const waiting = this.#held;
+    this.#held = [];
+    for (const id of expired) this.closeSession(id);
+    this.#held = this.#held.concat(waiting);
+
+    const { counters, logger } = this.#options;
+    counters.sessionsExpired += expired.length;
+    logger({ level: "info", message: "sessions expired", data: { count: expired.length } });
   }
 
   /**
