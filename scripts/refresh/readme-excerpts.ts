@@ -12,8 +12,8 @@ import { checkRecordedRun } from "../site/demos.ts";
 
 export const README = inCheckout("README.md");
 
-/** GitHub shows about this many columns of a code block without scrolling. */
-const MAX_COLUMNS = 100;
+/** GitHub and the site show this many columns of a code block without scrolling. */
+const MAX_COLUMNS = 88;
 
 /** Prefixes of a passage's first and last lines, without indentation. */
 type Passage = readonly [first: string, last: string];
