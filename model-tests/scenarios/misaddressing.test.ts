@@ -5,6 +5,7 @@
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";
+import type { ServerId } from "../../spec/vocabulary.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { type Heartbeat, writeHeartbeat } from "../../src/common/protocol/quorum/heartbeat.ts";
 import {
@@ -159,6 +160,34 @@ test.for([true, false])(
     expect(await outcome()).toBe("000111");
   },
 );
+
+test("what a foreign server says before a server has read its id has no effect later", async () => {
+  const { ensemble, mislead } = await twoEnsembles(1, "");
+  const starting = ensemble.server(5);
+  const foreign = ensemble.server(3);
+
+  // If these two were of one ensemble, they would be a quorum, and `starting` would lead.
+  for (const server of ensemble.servers) server.crash({ losesPower: false });
+  mislead(foreign, ensemble.server(2), starting);
+  foreign.start();
+
+  // With the shorter limit, it acts on a heartbeat before the sender counts as silent.
+  configure(starting, 2, ["s4", "s5", "s6"], "zoetrope.suspectAfter=500");
+
+  starting.logMessages.length = 0;
+  starting.isDiskStalled = true;
+  starting.start();
+  await ensemble.run(5000);
+  expect(starting.server?.member.reaches(3 as ServerId)).toBe(true);
+
+  // Another message would close the connection, and its last heartbeat would be forgotten.
+  foreign.pause();
+  starting.isDiskStalled = false;
+
+  const leads = () => starting.server!.member.peer.matches("leading");
+  expect(await ensemble.untilOrTimeout(leads, 5000)).toBe(false);
+  expect(starting.logMessages.filter(({ message }) => message.includes("differs"))).toEqual([]);
+});
 
 test.for(["missing", "damaged"])(
   "a server whose id is %s gets it back, also as the leader",

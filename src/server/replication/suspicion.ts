@@ -9,6 +9,7 @@
  * its leader first says so in its heartbeats (a pre-vote), and leaves only if a quorum agrees.
  */
 
+import { areForeign } from "../../../spec/ensemble/identity.ts";
 import { reportedZxid } from "../../../spec/peer/setup.ts";
 import { votersOf } from "../../../spec/quorum.ts";
 import type { LeaderFailure, LocalStatus } from "../../../spec/suspicion/cluster-view.ts";
@@ -309,10 +310,13 @@ export class Suspicion {
    * later gets heartbeats, but its own do not count.
    */
   get #heartbeats(): Observation["heartbeats"] {
-    const { port, membership, history } = this.#options;
+    const { port, membership, identity, history } = this.#options;
     const heartbeats = [];
     for (const [id, { latest, isSilent }] of port.detectors) {
       if (!latest || isSilent || !membership.has(id)) continue;
+
+      // The heartbeat may have arrived before this server knew the id of its ensemble.
+      if (areForeign(identity.id, latest.sender?.ensemble ?? null)) continue;
 
       // Heartbeats can decide an election, so they are ignored like the votes of their sender.
       const vote = { leader: id, peerEpoch: latest.currentEpoch };

@@ -263,13 +263,17 @@ export class ElectionPort implements RoleNotifications {
       vote.zxid,
     );
 
+    // A server that is still loading its data has no vote. It has not read the id of its ensemble
+    // either, so it cannot tell whether the sender and its configuration belong to another one.
+    const role = this.#options.role();
+    if (role.chart.matches("idle")) return null;
+
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
 
     if (this.#options.history.ignores(vote, { isLooking: state === "LOOKING" })) return null;
 
     const quorum = this.#configurations.record(from, config);
-    const role = this.#options.role();
     if (state !== "LOOKING") {
       role.receiveVote(from, vote, state, quorum);
       return null;
