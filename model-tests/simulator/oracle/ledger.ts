@@ -127,6 +127,12 @@ export class Ledger {
 
     if (cxid === MOVE_CXID) this.#facts.session(sessionId).moves++;
 
+    // A session that was resumed while it was local has moved without a txn.
+    if (type === OpCode.createSession) {
+      const session = this.#facts.session(sessionId);
+      session.moves += Math.max(0, session.timeoutsMs.length - 1);
+    }
+
     const changedAt = expectation.changes.some(({ path }) => path.startsWith(QUOTAS))
       ? zxid
       : previous.quota.changedAt;
