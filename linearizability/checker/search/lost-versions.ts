@@ -8,8 +8,8 @@
  * index of their entry in the search; a lane is the sequence of one client's writes.
  */
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
+import { permanentPaths } from "./lifetimes.ts";
 import type { Entry, Step } from "./problem.ts";
-import { permanentPaths } from "./seen-versions.ts";
 
 /** The versions of one znode that no answered write accounts for, and the writes that could. */
 interface Gaps {

@@ -8,7 +8,7 @@ import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { serverLogOf } from "../replay/logs/server-log.ts";
 import { LegalHistoryGenerator } from "../self-test/history-generator.ts";
-import { HistoryWriter } from "../self-test/history-writer.ts";
+import { type Actor, HistoryWriter } from "../self-test/history-writer.ts";
 import { everything } from "../self-test/mixes.ts";
 import { create } from "../self-test/requests.ts";
 import { logOf } from "../self-test/txns.ts";
@@ -121,6 +121,47 @@ test("the lost writes of many clients are only counted, so that too many are rep
     expect(checkBySearch(historyOf(wrong as Line[]), { budgets: [20_000] }).result).toBe("invalid");
   }
 });
+
+/** Ways in which a node comes or goes without an answer. Each does so only if `happens`. */
+const UNANSWERED_CHANGES: Record<
+  string,
+  (historyWriter: HistoryWriter, actor: Actor, path: string, happens: boolean) => void
+> = {
+  "expired sessions": (historyWriter, actor, path, happens) => {
+    historyWriter.answer(historyWriter.ask(actor, create(path, "", "ephemeral")));
+    if (happens) historyWriter.expire(actor);
+  },
+  "lost creates": (historyWriter, actor, path, happens) => {
+    const lost = historyWriter.ask(actor, create(path, "", "persistent"));
+    if (happens) historyWriter.order(lost);
+    historyWriter.lose(actor);
+  },
+  "lost deletes": (historyWriter, actor, path, happens) => {
+    historyWriter.answer(historyWriter.ask(actor, create(path, "", "persistent")));
+    const lost = historyWriter.ask(actor, { op: "delete", args: { path, version: -1 } });
+    if (happens) historyWriter.order(lost);
+    historyWriter.lose(actor);
+  },
+};
+
+test.each(Object.entries(UNANSWERED_CHANGES))(
+  "a final list decides which of a hundred %s took effect, without trying each subset",
+  (_name, change) => {
+    const historyWriter = new HistoryWriter();
+    const reader = historyWriter.actor(1);
+    historyWriter.answer(historyWriter.ask(reader, create("/set", "", "persistent")));
+    historyWriter.answer(historyWriter.ask(reader, create("/set/kept", "", "persistent")));
+    for (let i = 0; i < 100; i++) {
+      change(historyWriter, historyWriter.actor(2 + i), `/set/${i}`, i % 3 !== 0);
+    }
+
+    historyWriter.answer(historyWriter.ask(reader, { op: "getChildren", args: { path: "/set" } }));
+    const lines = historyWriter.end();
+    const options = { budgets: [1000] };
+    expect(checkBySearch(historyOf(lines), options).result).toBe("valid");
+    expect(checkBySearch(historyOf(without(lines, "kept")), options).result).not.toBe("valid");
+  },
+);
 
 test("znodes connected by multis are searched nearly as fast as separate ones", () => {
   const historyWriter = new HistoryWriter();

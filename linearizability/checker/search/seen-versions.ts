@@ -4,9 +4,8 @@
  * can only create a version whose reads returned its value. Without this rule, the search would
  * notice a premature update only much later, after trying all orders in between.
  */
-import { MODES, type SubOperation } from "../../history/format.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
-import { isEphemeral, isSelfDeleting, isSequential } from "./partitions.ts";
+import { permanentPaths } from "./lifetimes.ts";
 import type { Step } from "./problem.ts";
 
 /** The versions and values that answers show. Operations are identified by their index `i`. */
@@ -90,57 +89,4 @@ export class SeenVersions {
     const waiting = this.#waiting.get(path);
     waiting?.set(version, (waiting.get(version) ?? 0) + change);
   }
-}
-
-/** Znodes created by exactly one operation, with a known name, that no operation can delete. */
-export function permanentPaths(operations: Operations, steps: readonly Step[]): Set<string> {
-  const createCounts = new Map<string, number>();
-  const deletable = new Set<string>();
-
-  const create = (path: string, mode: string, name: string | null): void => {
-    const known = name ?? path;
-    createCounts.set(known, (createCounts.get(known) ?? 0) + 1);
-    // The node can go without a request, or its name is unknown.
-    const isTemporary = isEphemeral(mode) || isSelfDeleting(mode);
-    if (isTemporary || (isSequential(mode) && name === null)) deletable.add(known);
-  };
-
-  const sub = ({ op, args }: SubOperation, name: string | null): void => {
-    if (op === "delete") {
-      deletable.add(args.path);
-    } else if (op === "create") {
-      create(args.path, args.mode, name);
-    }
-  };
-
-  const unnamed: string[] = [];
-  for (const step of steps) {
-    if (step.kind !== "op" || operations.outcome[step.op] === Outcome.fail) continue;
-    const i = step.op;
-    if (operations.op[i] === Op.delete) {
-      deletable.add(operations.path[i]!);
-    } else if (operations.op[i] === Op.create) {
-      const mode = MODES[operations.mode[i]!]!;
-      create(operations.path[i]!, mode, operations.created[i]!);
-      if (isSequential(mode) && operations.created[i] === null) unnamed.push(operations.path[i]!);
-    } else if (operations.op[i] === Op.multi) {
-      const { ops, results } = operations.extra[i]!;
-      for (const [at, one] of (ops ?? []).entries()) {
-        const result = results?.[at];
-        const name = typeof result === "object" ? (result.path ?? null) : null;
-        sub(one, name);
-        if (one.op === "create" && isSequential(one.args.mode) && name === null) {
-          unnamed.push(one.args.path);
-        }
-      }
-    }
-  }
-
-  const permanent = new Set<string>();
-  for (const [path, times] of createCounts) {
-    if (times === 1 && !deletable.has(path) && !unnamed.some((prefix) => path.startsWith(prefix))) {
-      permanent.add(path);
-    }
-  }
-  return permanent;
 }

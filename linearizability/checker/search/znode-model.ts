@@ -12,7 +12,8 @@ import { MODES } from "../../history/format.ts";
 import { isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { LostVersions } from "./lost-versions.ts";
 import { isEphemeral, isSelfDeleting, isSequential, parentOf } from "./partitions.ts";
-import type { Problem, Step } from "./problem.ts";
+import type { Entry, Problem, Step } from "./problem.ts";
+import { SeenChildren } from "./seen-children.ts";
 import { SeenVersions } from "./seen-versions.ts";
 import { mix } from "./state-cache.ts";
 import type { Model } from "./wgl.ts";
@@ -56,6 +57,7 @@ export class ZnodeModel implements Model {
   lastCreated = "";
 
   readonly #operations: Operations;
+  readonly #entries: readonly Entry[];
   readonly #steps: readonly Step[];
   readonly #nodes = new Map<string, Node>();
 
@@ -73,8 +75,9 @@ export class ZnodeModel implements Model {
   /** Caches the hashes of paths and values. */
   readonly #hashes = new Map<string, number>();
 
-  /** Two rules that reject hopeless orders early. */
+  /** Rules that reject hopeless orders early. */
   readonly #seen: SeenVersions;
+  readonly #children: SeenChildren;
   readonly #lost: LostVersions;
 
   readonly #applied: number[] = [];
@@ -85,9 +88,11 @@ export class ZnodeModel implements Model {
     { entries, steps, assumedPaths }: Pick<Problem, "entries" | "steps" | "assumedPaths">,
   ) {
     this.#operations = operations;
+    this.#entries = entries;
     this.#steps = steps;
     this.#assumedPaths = assumedPaths;
     this.#seen = new SeenVersions(operations, steps);
+    this.#children = new SeenChildren(operations, steps);
     this.#lost = new LostVersions(operations, entries, steps);
 
     for (const path of ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"]) {
@@ -105,8 +110,10 @@ export class ZnodeModel implements Model {
 
     if (
       this.#step(step) &&
+      (!this.#entries[index]!.optional || this.#fitsLaterLists(mark)) &&
       this.#lost.canFollow(index, (path) => this.#nodes.get(path)?.version ?? -1)
     ) {
+      if (step.kind === "op") this.#children.count(step.op, -1);
       this.#marks.push(mark);
       this.#applied.push(index);
       return true;
@@ -124,7 +131,10 @@ export class ZnodeModel implements Model {
     const index = this.#applied.pop()!;
     const step = this.#steps[index]!;
     this.#lost.mark(index, false);
-    if (step.kind === "op") this.#seen.count(step.op, 1);
+    if (step.kind === "op") {
+      this.#seen.count(step.op, 1);
+      this.#children.count(step.op, 1);
+    }
   }
 
   /** The current state of a znode; undefined if it does not exist. */
@@ -148,6 +158,17 @@ export class ZnodeModel implements Model {
       case "milestone":
         return true;
     }
+  }
+
+  /**
+   * Whether the changes since `mark` leave an explanation for the unordered lists of children. It
+   * is asked only of optional entries, because the search cannot leave out the others.
+   */
+  #fitsLaterLists(mark: number): boolean {
+    return this.#undo.slice(mark).every(([path, before]) => {
+      if (!this.#nodes.has(path)) return this.#children.mayDelete(path);
+      return before !== undefined || this.#children.mayCreate(path);
+    });
   }
 
   /** Executes an operation, and returns whether the result is the one that its client received. */
