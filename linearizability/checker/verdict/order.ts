@@ -102,7 +102,8 @@ function firstLineShowing(zxid: number, { operations, events, lines }: History):
 function rankOf({ property, rule, anomaly }: Violation): number {
   if (ROOT_CAUSES.includes(property) && rule === "1 logs") return -1;
 
-  // A lost rejection (an error txn that is in no log) changed nothing, so it ranks after lost writes.
+  // A lost rejection (an error txn that is in no log) changed nothing, so it ranks after lost
+  // writes.
   return RULE_ORDER.indexOf(anomaly === "lost rejection" ? "4 replay" : rule);
 }
 

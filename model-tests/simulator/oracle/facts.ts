@@ -135,7 +135,7 @@ export class Session {
   /** The zxid of the last committed move of the session to a new connection. */
   movedAt = 0;
 
-  /** The number of moves that leaders have proposed for the session, or that it made while local. */
+  /** The number of the session's moves: those proposed by leaders, and those made while local. */
   moves = 0;
 
   /** The session timeout of each connection that has asked for the session, in order. */
