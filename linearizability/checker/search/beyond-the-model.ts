@@ -1,10 +1,11 @@
 /**
- * The search's model of znodes has no ACLs, no quotas and no rules for paths. An answer shows when
- * a write was rejected for such a reason, but a lost write has no answer. This file finds the
- * writes that may have been rejected, so that the search does not insist on their effect.
+ * The search's model of znodes has no ACLs, no quotas and no rules for paths or lengths. An answer
+ * shows when a write was rejected for such a reason, but a lost write has no answer. This file
+ * finds the writes that may have been rejected, so that the search does not insist on their effect.
  */
 import type { AclRecord } from "../../history/format.ts";
 import { Op, type Operations, Outcome } from "../../history/operations.ts";
+import { clickHouseSessions } from "../../history/too-long.ts";
 import { parentOf } from "./partitions.ts";
 
 const QUOTAS = "/zookeeper/quota";
@@ -44,7 +45,11 @@ export function mayBeRejected(operations: Operations): (i: number) => boolean {
   const isLimited = (path: string): boolean =>
     path !== "/" && (limitedPaths.has(path) || isLimited(parentOf(path)));
 
+  // Only ClickHouse keeps its connection after a request that is too long.
+  const survivingLongRequests = clickHouseSessions(operations);
+
   return (i) =>
+    survivingLongRequests.has(operations.session[i]!) ||
     targetsOf(operations, i).some(
       ({ path, acl }) =>
         !isOpen(acl) ||

@@ -7,6 +7,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn } from "../../../src/common/protocol/txn.ts";
 import type { KeeperOperation, Result, SubOperation } from "../../history/format.ts";
 import { readHistoryLines } from "../../history/read-history.ts";
+import { recordedValue } from "../../history/values.ts";
 import { checkHistory, type Verdict } from "../check-history.ts";
 import { serverLogOf } from "../replay/logs/server-log.ts";
 import { HistoryWriter, statRecord } from "./history-writer.ts";
@@ -46,7 +47,15 @@ class Scenario {
     return this;
   }
 
-  /** A read with this result or error. */
+  /** Two writes without an answer, of which only the second takes effect. */
+  lostPair(skipped: ClientRequest, executed: ClientRequest): this {
+    this.writer.ask(this.#client, skipped);
+    this.writer.order(this.writer.ask(this.#client, executed));
+    this.writer.lose(this.#client);
+    return this;
+  }
+
+  /** A request that the server answers by itself, with this result or error. */
   read(request: ClientRequest, answer: Result | string): this {
     const pending = this.writer.ask(this.#client, request);
     const outcome =
@@ -64,10 +73,8 @@ class Scenario {
 
 const made = (path: string, data: string) => create(path, data, "persistent") as SubOperation;
 const deleted = (path: string): SubOperation => ({ op: "delete", args: { path, version: -1 } });
-const set = (path: string, data: string): SubOperation => ({
-  op: "setData",
-  args: { path, data, version: -1 },
-});
+const set = (path: string, data: string) =>
+  ({ op: "setData", args: { path, data, version: -1 } }) as const;
 const createIfNotExists = (path: string, data: string): KeeperOperation => ({
   op: "createIfNotExists",
   args: { path, data, mode: "persistent" },
@@ -186,6 +193,48 @@ test("a read that finds a child after its recursive remove is a violation", () =
 
   expect(removed().read(exists, "NONODE").judge().verdict).toBe("valid");
   expect(removed().read(exists, {}).judge().verdict).toBe("violation");
+});
+
+describe.each([true, false])("a write without a txn (with logs: %s)", (hasLogs) => {
+  const LONG = recordedValue(Buffer.alloc(2 ** 20))!;
+  const SHORTER = recordedValue(Buffer.alloc(1_000_000))!;
+  const writesOf = (data: string): ClientRequest[] => [
+    create("/n", data, "persistent"),
+    set("/a/b", data),
+    { op: "multi", args: { ops: [set("/a", ""), made("/n", data)] } },
+  ];
+
+  const asksForFeatures = { op: "other", args: { name: "read of /keeper/feature_flags" } } as const;
+  const ofClickHouse = () => new Scenario().read(asksForFeatures, {});
+  const verdictOf = (scenario: Scenario) => scenario.judge({ hasLogs }).verdict;
+
+  test("may get BADARGUMENTS if it is from ClickHouse and longer than jute.maxbuffer", () => {
+    const ofKeeper = { op: "keeperMulti", args: { ops: [createIfNotExists("/n", LONG)] } } as const;
+    for (const write of [...writesOf(LONG), ofKeeper]) {
+      expect(verdictOf(ofClickHouse().read(write, "BADARGUMENTS"))).toBe("valid");
+    }
+  });
+
+  test("may not if it is shorter, or from another client", () => {
+    for (const write of writesOf(SHORTER)) {
+      expect(verdictOf(ofClickHouse().read(write, "BADARGUMENTS"))).toBe("violation");
+    }
+    for (const write of writesOf(LONG)) {
+      expect(verdictOf(new Scenario().read(write, "BADARGUMENTS"))).toBe("violation");
+    }
+  });
+
+  test("may be lost before one that takes effect, but only if ClickHouse sent it", () => {
+    const verdictAfter = (scenario: Scenario) =>
+      verdictOf(
+        scenario
+          .lostPair(set("/a/b", LONG), set("/a/b", "second"))
+          .ordinary({ op: "getData", args: { path: "/a/b" } }),
+      );
+
+    expect(verdictAfter(ofClickHouse())).toBe("valid");
+    expect(verdictAfter(new Scenario())).toBe("violation");
+  });
 });
 
 test.each([

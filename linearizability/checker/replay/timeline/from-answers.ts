@@ -22,6 +22,9 @@ import { UncertainState } from "./uncertain-state.ts";
 interface BlackBoxOptions {
   readonly localSessions: boolean;
 
+  /** Whether a write may have been rejected for its length, without a txn. */
+  readonly isTooLong: (i: number) => boolean;
+
   /** Whether the history is not the whole story, so that a sighting proves nothing. */
   readonly isPartial: boolean;
 }
@@ -76,13 +79,16 @@ class BlackBox {
     this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
-  run({ localSessions, isPartial }: BlackBoxOptions): Timeline {
+  run({ localSessions, isTooLong, isPartial }: BlackBoxOptions): Timeline {
     const { operations } = this.#history;
     const seen = seenBefore(this.#history);
     const owners = new Set<number>();
 
     // With some settings, a server refuses a request by itself, and answers with its latest zxid.
-    const hasOwnZxid = (err: string) => (isPartial ? isStateError(err) : isOrderedError(err));
+    const hasOwnZxid = (i: number): boolean => {
+      const err = operations.err[i]!;
+      return isPartial ? isStateError(err) : isOrderedError(err) && !isTooLong(i);
+    };
 
     for (let i = 0; i < operations.count; i++) {
       const outcome = operations.outcome[i]!;
@@ -103,7 +109,7 @@ class BlackBox {
         if (outcome !== Outcome.info && zxid > 0) this.#setFate(i, Fate.observed, zxid);
       } else if (outcome === Outcome.info) {
         this.#recordUnanswered(i, seen(operations.invoked[i]!));
-      } else if (zxid > 0 && (outcome === Outcome.ok || hasOwnZxid(operations.err[i]!))) {
+      } else if (zxid > 0 && (outcome === Outcome.ok || hasOwnZxid(i))) {
         this.#placeAnswered(i, zxid);
       }
     }

@@ -36,6 +36,9 @@ interface Headers {
 interface ResolveOptions {
   readonly localSessions: boolean;
 
+  /** Whether a write may have been rejected for its length, without a txn. */
+  readonly isTooLong: (i: number) => boolean;
+
   /** Errors that the reference tree cannot predict, besides those of BEYOND_MODEL. */
   readonly believed: ReadonlySet<string>;
 }
@@ -73,7 +76,8 @@ class Resolver {
     this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
-  run({ localSessions, believed }: ResolveOptions): Timeline {
+  run(options: ResolveOptions): Timeline {
+    const { localSessions, isTooLong } = options;
     const { operations } = this.#history;
     const { session, type } = this.#headers;
 
@@ -105,11 +109,11 @@ class Resolver {
         (outcome === Outcome.fail && isOrderedError(operations.err[i]!))
       ) {
         // Without a zxid, the request never left the client.
-        if (operations.zxid[i]! > 0) {
-          if (!this.#matchByZxid(i)) misplaced.push(i);
-        } else {
-          unmatched.push(i);
-        }
+        const hasZxid = operations.zxid[i]! > 0;
+        if (hasZxid && this.#matchByZxid(i)) continue;
+
+        const needsTxn = hasZxid && !isTooLong(i);
+        (needsTxn ? misplaced : unmatched).push(i);
       } else {
         unmatched.push(i);
       }
@@ -118,7 +122,7 @@ class Resolver {
     // The other writes may be among the remaining txns. What is left then, nobody has requested.
     const unclaimed = this.#unclaimed();
     const rows = this.#claimByCxid(unmatched, unclaimed);
-    for (const i of unmatched) this.#matchUnordered(i, rows.get(i), believed);
+    for (const i of unmatched) this.#matchUnordered(i, rows.get(i), options);
 
     const ownRows = this.#claimByCxid(misplaced, unclaimed);
     for (const i of misplaced) this.#reportMisplaced(i, ownRows.get(i));
@@ -297,13 +301,19 @@ class Resolver {
   }
 
   /** Gives such a request its fate, by the row of its txn if it has one. */
-  #matchUnordered(i: number, row: number | undefined, believed: ReadonlySet<string>): void {
+  #matchUnordered(
+    i: number,
+    row: number | undefined,
+    { believed, isTooLong }: ResolveOptions,
+  ): void {
     const { operations } = this.#history;
     if (operations.op[i] === Op.other) return;
 
     if (row === undefined) {
       if (operations.outcome[i] === Outcome.info && this.#log.gaps.length > 0) {
         this.#fate[i] = Fate.unknown;
+      } else if (isTooLong(i)) {
+        this.#setFate(i, Fate.refused, -1);
       }
       return;
     }

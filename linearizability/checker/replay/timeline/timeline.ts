@@ -28,8 +28,8 @@ export const Fate = {
   unknown: 4,
 
   /**
-   * A write without an answer that the log shows as refused, for a reason that the model does not
-   * know.
+   * A write that was refused for a reason that the model does not know: its txn says so, or it has
+   * none because it was too long.
    */
   refused: 5,
 } as const;
