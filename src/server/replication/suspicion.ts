@@ -134,10 +134,11 @@ export class Suspicion {
   #isBeatDue = false;
 
   /**
-   * This server's last pre-vote: in which epoch it was cast, and the monotonic time in ms at which
-   * syncLimit has passed since.
+   * By epoch: the monotonic time in ms at which syncLimit has passed since this server's last
+   * pre-vote in it. A new leader may be suspected before it serves, and the pre-vote against its
+   * predecessor must still count then.
    */
-  #lastPreVote: { readonly epoch: Epoch; readonly keptUntilMs: number } | null = null;
+  readonly #keptUntilMs = new Map<Epoch, number>();
 
   /**
    * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
@@ -226,10 +227,10 @@ export class Suspicion {
    */
   prolongSessions(upstream: Upstream, epoch: Epoch): void {
     const { environment, replica } = this.#options;
-    const preVote = this.#lastPreVote;
-    if (preVote === null || epoch <= preVote.epoch) return;
+    const earlier = [...this.#keptUntilMs].filter(([preVoteEpoch]) => preVoteEpoch < epoch);
+    const keptUntilMs = Math.max(...earlier.map(([, untilMs]) => untilMs));
 
-    const extraMs = Math.ceil(preVote.keptUntilMs - environment.monotonicMs());
+    const extraMs = Math.ceil(keptUntilMs - environment.monotonicMs());
     if (extraMs <= 0) return;
 
     const sessions = [...replica.database.sessions].map(([sessionId, timeoutMs]) => ({
@@ -677,8 +678,11 @@ export class Suspicion {
     );
     if (isReplaced) return;
 
-    const keptUntilMs = environment.monotonicMs() + this.chart.context.syncLimitMs;
-    this.#lastPreVote = { epoch, keptUntilMs };
+    const nowMs = environment.monotonicMs();
+    for (const [earlier, untilMs] of this.#keptUntilMs) {
+      if (untilMs <= nowMs) this.#keptUntilMs.delete(earlier);
+    }
+    this.#keptUntilMs.set(epoch, nowMs + this.chart.context.syncLimitMs);
   }
 
   /**
