@@ -795,9 +795,14 @@ export class ClientService {
     this.leases.markActive(connection);
   }
 
-  /** Output waits while the tree may show uncommitted txns, or while an owner's lease is old. */
+  /**
+   * Output waits while the tree may show uncommitted txns, or while an owner's lease is old. It also
+   * waits while a session's expiry is on its way to the disk: an answer would promise the client
+   * another whole timeout.
+   */
   readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
     this.chart.hasTag("holdsOutput") ||
+    this.#role?.isExpiring?.(connection.sessionId) === true ||
     this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #disconnectOverflowed = (connection: ClientConnection, reason: string): void => {

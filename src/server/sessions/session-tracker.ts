@@ -266,6 +266,11 @@ export class SessionTracker {
     if (session !== undefined) session.remote = remote;
   }
 
+  /** Whether the session has expired. It is forgotten when its closeSession is committed. */
+  hasExpired(id: SessionId): boolean {
+    return this.#sessions.get(id)?.hasExpired === true;
+  }
+
   /** The last sign of life of a session that has expired; null for any other session. */
   lastContactOfExpired(id: SessionId): LastContact | null {
     const session = this.#sessions.get(id);

@@ -466,6 +466,10 @@ export class Primary implements Upstream {
     this.tracker.connectedFrom(sessionId, remote);
   }
 
+  isExpiring(sessionId: SessionId): boolean {
+    return this.tracker.hasExpired(sessionId);
+  }
+
   /** Proposes the end of a session, which deletes its ephemeral nodes. */
   closeSession(sessionId: SessionId): void {
     const { self } = this.#options;

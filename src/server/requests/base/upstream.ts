@@ -97,6 +97,9 @@ export interface Upstream {
   /** Tells a role that expires sessions where a client is, so that it can log the address. */
   connectedFrom?(sessionId: SessionId, remote: RemoteAddress): void;
 
+  /** Whether this role has expired the session, and its closeSession is not committed yet. */
+  isExpiring?(sessionId: SessionId): boolean;
+
   /**
    * Reports the sessions that were active since the last call, so that this server may go on
    * answering them. Answered by `ClientService.renewed` once the leader has the report and has
