@@ -21,6 +21,7 @@ import { OpCode, opName, Xid } from "../../../src/common/protocol/opcodes.ts";
 import { ReplyHeader, WatcherEvent } from "../../../src/common/protocol/records.ts";
 import { EventType, KeeperState } from "../../../src/common/protocol/watch-events.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
+import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { expectedRead } from "./expected-reads.ts";
 import {
   type Call,
@@ -516,6 +517,7 @@ export class Conversation {
       if (!acl || may(caller, "read", acl)) events.push(`${kind} ${path}`);
     };
 
+    const { tree: serverTree } = this.context.process.database;
     const answer = expectedRead(request, {
       tree,
       caller,
@@ -528,6 +530,7 @@ export class Conversation {
             hasTtls: config.extendedTypesEnabled,
           }
         : null,
+      configZxid: serverTree.mzxid(serverTree.get(CONFIG_PATH)!),
       missed,
     });
 

@@ -36,6 +36,9 @@ export interface Reader {
     readonly hasTtls: boolean;
   } | null;
 
+  /** The server's mzxid of the configuration. Until a reconfig, the model cannot predict it. */
+  readonly configZxid: number;
+
   /** Called for each change that a setWatches has missed. Its event must precede the answer. */
   missed(change: Change): void;
 }
@@ -211,7 +214,7 @@ function contentOf(tree: ZnodeTree, path: string): { data: unknown; stat: unknow
 /** A client restores its watches. Those whose node has changed since `relativeZxid` fire. */
 function setWatches(
   request: Extract<Request, { relativeZxid: number }>,
-  { tree, watches, missed }: Reader,
+  { tree, watches, configZxid, missed }: Reader,
 ): Answer {
   const lists = {
     data: request.dataWatches,
@@ -221,7 +224,15 @@ function setWatches(
 
   for (const list of ["data", "exists", "children"] as const) {
     for (const path of lists[list]) {
-      const kind = watches.restore(tree, list, path, request.relativeZxid);
+      const hasMissedFirstConfig =
+        list === "data" &&
+        path === CONFIG_PATH &&
+        tree.nodes.get(path)!.mzxid === 0 &&
+        configZxid > request.relativeZxid;
+
+      const kind = hasMissedFirstConfig
+        ? "dataChanged"
+        : watches.restore(tree, list, path, request.relativeZxid);
       if (kind !== null) {
         missed({ kind, path, ...(tree.nodes.has(path) && { acl: tree.nodes.get(path)!.acl }) });
       }
