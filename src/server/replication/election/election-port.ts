@@ -263,10 +263,13 @@ export class ElectionPort implements RoleNotifications {
       vote.zxid,
     );
 
-    // A server that is still loading its data has no vote. It has not read the id of its ensemble
-    // either, so it cannot tell whether the sender and its configuration belong to another one.
+    // A server that is still loading its data has not read the id of its ensemble, so the sender
+    // may belong to another one. Its configuration is not recorded, and the chart drops its vote.
     const role = this.#options.role();
-    if (role.chart.matches("idle")) return null;
+    if (role.chart.matches("idle")) {
+      role.receiveVote(from, vote, state, null);
+      return null;
+    }
 
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
