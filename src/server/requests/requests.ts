@@ -335,7 +335,7 @@ export class Requests implements Executor {
 
     const size =
       keeperWrite === null
-        ? writeTxnReply(connection.output(), txn, result, this.#options.database)
+        ? writeTxnReply(connection.output(), txn, result)
         : keeperWrite.writeReply(connection.output(), txn, result);
     this.replied(connection, head.op, head.xid, txn.zxid, size, head.receivedMs);
     this.#advance(connection);

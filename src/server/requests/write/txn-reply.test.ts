@@ -17,7 +17,7 @@ const ERROR_OFFSET = 16;
 function errorInReply(txn: Txn): number {
   const database = new Database();
   const writer = new JuteWriter();
-  writeTxnReply(writer, txn, database.apply(txn), database);
+  writeTxnReply(writer, txn, database.apply(txn));
   return writer.take().readInt32BE(ERROR_OFFSET);
 }
 

@@ -9,7 +9,7 @@ import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { writeMultiEnd, writeMultiHeader } from "../../../common/protocol/multi.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
-import type { ApplyResult, Database } from "../../tree/database.ts";
+import type { ApplyResult } from "../../tree/database.ts";
 import { beginReply, endReply } from "../connection/reply.ts";
 
 /**
@@ -27,30 +27,20 @@ export function saysSessionMoved(txn: Txn): boolean {
 }
 
 /** Writes the reply to the write that became this txn, and returns its length in bytes. */
-export function writeTxnReply(
-  writer: JuteWriter,
-  txn: Txn,
-  result: ApplyResult,
-  database: Database,
-): number {
+export function writeTxnReply(writer: JuteWriter, txn: Txn, result: ApplyResult): number {
   const { body } = txn;
   const start = beginReply(writer, txn.cxid, txn.zxid);
 
   // The leader may have refused the write, or applying it may have failed.
   const err = body.type === OpCode.error ? body.err : result.err;
-  if (err === ErrorCode.OK) writeRecord(writer, body.type, result, database);
+  if (err === ErrorCode.OK) writeRecord(writer, body, result);
 
   return endReply(writer, start, err);
 }
 
-/** Writes the record that follows the header of a successful reply. `type`: the txn's OpCode. */
-function writeRecord(
-  writer: JuteWriter,
-  type: number,
-  result: ApplyResult,
-  database: Database,
-): void {
-  switch (type) {
+/** Writes the record that follows the header of a successful reply. */
+function writeRecord(writer: JuteWriter, body: Txn["body"], result: ApplyResult): void {
+  switch (body.type) {
     case OpCode.create:
       writer.ustring(result.path);
       return;
@@ -68,7 +58,8 @@ function writeRecord(
       return;
 
     case OpCode.reconfig:
-      if (result.node !== undefined) database.tree.writeData(writer, result.node);
+      // On a server that has just synchronized, the node may already have a later configuration.
+      writer.buffer(body.data);
       result.writeStat(writer);
       return;
 
