@@ -49,6 +49,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "spec/ensemble/identity.ts": [APACHE, TIMING],
   "spec/ensemble/leadership-transfer.machine.ts": [TIMING],
   "spec/ensemble/learner-handler.machine.ts": [BAD_PEER],
+  "spec/ensemble/lineage.ts": [OPERATORS, TOOLS],
   "spec/peer/leading.states.ts": [LATER_EPOCH],
   "spec/peer/learner.states.ts": ["NEWLEADER has always arrived before the log was truncated."],
   "spec/peer/peer.machine.ts": ["A check of the event's type, which always holds."],
