@@ -252,7 +252,11 @@ function holdTraffic(
   direction: "outgoing" | "incoming",
   links = chooseLinks(context),
 ): Heal[] {
-  return links.map(({ from, forth, back }) => {
+  return links.map(({ from, kind, forth, back }) => {
+    // The learner is the server that has opened a quorum link.
+    if (kind === "quorum")
+      context.cluster.oracle.tolerance.record(from, "held link", context.holdMs);
+
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
       ? { outgoing: forth, incoming: back }

@@ -48,9 +48,12 @@ export class SecondEnsemble {
     }
   }
 
-  /** Whether each of its servers knows the id of its ensemble. Until then, it would join ours. */
+  /** Whether all its servers have stored the id of its ensemble. Otherwise one could join ours. */
   get hasId(): boolean {
-    return this.#servers.every(({ server }) => typeof server?.member.identity.id === "string");
+    return this.#servers.every(({ server }) => {
+      const identity = server?.member.identity;
+      return typeof identity?.id === "string" && identity.isDurable;
+    });
   }
 
   /** Makes one of its servers look for a leader, as a restart does. */

@@ -16,6 +16,7 @@ export type Cause =
   | "damage"
   | "stranger"
   | "wrong address"
+  | "held link"
   | "wrong tree"
   | "fault in the ensemble"
   | "quota under way"
@@ -61,6 +62,9 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   { code: "unreadable message", cause: "stranger", afterMs: 10_000 },
   { code: "FOREIGN_SERVER", cause: "wrong address", afterMs: 0 },
   { code: "rejected packet", cause: "wrong address", afterMs: 0 },
+
+  // To a learner, a quorum link whose bytes wait looks like one that drops large packets.
+  { code: "SYNC_STALLED", cause: "held link", afterMs: 100 },
 
   // Digests do not tell who is wrong, so any server may report them. The logs keep the digests of a
   // leader whose tree was wrong, and may be sent or replayed at any later time.
