@@ -796,9 +796,9 @@ export class ClientService {
   }
 
   /**
-   * Output waits while the tree may show uncommitted txns, or while an owner's lease is old. It also
-   * waits while a session's expiry is on its way to the disk: an answer would promise the client
-   * another whole timeout.
+   * Output waits while the tree may show uncommitted txns, or while an owner's lease is old. It
+   * also waits while a session's expiry is on its way to the disk: an answer would promise the
+   * client another whole timeout.
    */
   readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
     this.chart.hasTag("holdsOutput") ||
