@@ -74,10 +74,7 @@ export function electionAlphabet(
         case "APPOINTED":
           return [{ type, vote: vote(others[0] ?? self, 6, 0) } as EventObject];
         case "NOTIFICATION":
-          // A server reads no configuration from a notification until it has loaded its data.
-          return notificationsFor(variant, context).filter(
-            (event) => !(snapshot.matches("idle") && "quorum" in event),
-          );
+          return notificationsFor(variant, context);
         default:
           return [{ type }];
       }

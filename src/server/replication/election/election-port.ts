@@ -263,13 +263,10 @@ export class ElectionPort implements RoleNotifications {
       vote.zxid,
     );
 
-    // A server that is still loading its data has not read the id of its ensemble, so the sender
-    // may belong to another one. Its configuration is not recorded, and the chart drops its vote.
+    // A server that is still loading its data has not read the id of its ensemble. So it cannot
+    // tell yet whether a sender that names an ensemble belongs to another one.
     const role = this.#options.role();
-    if (role.chart.matches("idle")) {
-      role.receiveVote(from, vote, state, null);
-      return null;
-    }
+    if (role.chart.matches("idle") && sender?.ensemble) return null;
 
     // A server that no member lists may ask for the leader, but cannot name one.
     if (state !== "LOOKING" && !this.#options.membership.knows(from)) return null;
