@@ -28,7 +28,7 @@ export function clickHouseSessions({ extra, session }: Operations): Set<number> 
  * Returns a test for whether a write may have been rejected in this way. A history does not record
  * the length of a request, so the test uses an upper bound.
  */
-export function mayBeTooLong(
+export function tooLongTestOf(
   operations: Operations,
   juteMaxBuffer: number,
 ): (i: number) => boolean {

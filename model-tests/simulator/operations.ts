@@ -254,8 +254,9 @@ function holdTraffic(
 ): Heal[] {
   return links.map(({ from, kind, forth, back }) => {
     // The learner is the server that has opened a quorum link.
-    if (kind === "quorum")
+    if (kind === "quorum") {
       context.cluster.oracle.tolerance.record(from, "held link", context.holdMs);
+    }
 
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer

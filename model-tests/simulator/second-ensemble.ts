@@ -48,7 +48,7 @@ export class SecondEnsemble {
     }
   }
 
-  /** Whether all its servers have stored the id of its ensemble. Otherwise one could join ours. */
+  /** Whether all its servers have stored their ensemble's id. Until then, one could join ours. */
   get hasId(): boolean {
     return this.#servers.every(({ server }) => {
       const identity = server?.member.identity;

@@ -21,7 +21,7 @@ import { QUOTAS } from "../../../spec/models/znode-tree.ts";
 import type { RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isRead } from "../../history/operations.ts";
-import { mayBeTooLong } from "../../history/too-long.ts";
+import { tooLongTestOf } from "../../history/too-long.ts";
 import { type Doubt, Findings, type LeftOut, type Violation } from "../findings/violation.ts";
 import { replayPartially } from "./answers/partly-known-tree.ts";
 import { type ReplaySettings, replayTree } from "./answers/whole-tree.ts";
@@ -116,15 +116,15 @@ export function checkByReplay(history: History, options: ReplayOptions): ReplayV
 
   // The reference tree does not know the limits of the servers, for which they say BADARGUMENTS.
   const believed = new Set(hasProgram ? ["UNIMPLEMENTED", "BADARGUMENTS"] : ["UNIMPLEMENTED"]);
-  const isTooLong = mayBeTooLong(history.operations, juteMaxBuffer);
+  const mayBeTooLong = tooLongTestOf(history.operations, juteMaxBuffer);
 
   // Rules 1 to 3: the logs agree with each other, and each write finds its place in the order.
   const log =
     logs === null ? null : mergeLogs(logs, answeredIn(history), findings, root !== undefined);
   const timeline =
     log === null
-      ? resolveWithoutLogs(history, findings, { localSessions, isTooLong, isPartial })
-      : resolveByLog(history, log, findings, { localSessions, isTooLong, believed });
+      ? resolveWithoutLogs(history, findings, { localSessions, mayBeTooLong, isPartial })
+      : resolveByLog(history, log, findings, { localSessions, mayBeTooLong, believed });
   const observers = sortedByZxid(history, timeline, (op) => timeline.fate[op] === Fate.observed);
   const reads = readsToJudge(history, observers, { hasLogs: logs !== null }, findings);
 

@@ -45,11 +45,12 @@ export function mayBeRejected(operations: Operations): (i: number) => boolean {
   const isLimited = (path: string): boolean =>
     path !== "/" && (limitedPaths.has(path) || isLimited(parentOf(path)));
 
-  // Only ClickHouse keeps its connection after a request that is too long.
-  const survivingLongRequests = clickHouseSessions(operations);
+  // ClickHouse keeps its connection after a request that is too long. The search does not know the
+  // limit, so any write of such a session may have been rejected.
+  const ofClickHouse = clickHouseSessions(operations);
 
   return (i) =>
-    survivingLongRequests.has(operations.session[i]!) ||
+    ofClickHouse.has(operations.session[i]!) ||
     targetsOf(operations, i).some(
       ({ path, acl }) =>
         !isOpen(acl) ||

@@ -23,7 +23,7 @@ interface BlackBoxOptions {
   readonly localSessions: boolean;
 
   /** Whether a write may have been rejected for its length, without a txn. */
-  readonly isTooLong: (i: number) => boolean;
+  readonly mayBeTooLong: (i: number) => boolean;
 
   /** Whether the history is not the whole story, so that a sighting proves nothing. */
   readonly isPartial: boolean;
@@ -79,7 +79,7 @@ class BlackBox {
     this.#orderedAt = new Float64Array(count).fill(-1);
   }
 
-  run({ localSessions, isTooLong, isPartial }: BlackBoxOptions): Timeline {
+  run({ localSessions, mayBeTooLong, isPartial }: BlackBoxOptions): Timeline {
     const { operations } = this.#history;
     const seen = seenBefore(this.#history);
     const owners = new Set<number>();
@@ -87,7 +87,7 @@ class BlackBox {
     // With some settings, a server refuses a request by itself, and answers with its latest zxid.
     const hasOwnZxid = (i: number): boolean => {
       const err = operations.err[i]!;
-      return isPartial ? isStateError(err) : isOrderedError(err) && !isTooLong(i);
+      return isPartial ? isStateError(err) : isOrderedError(err) && !mayBeTooLong(i);
     };
 
     for (let i = 0; i < operations.count; i++) {

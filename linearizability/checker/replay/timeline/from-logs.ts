@@ -37,7 +37,7 @@ interface ResolveOptions {
   readonly localSessions: boolean;
 
   /** Whether a write may have been rejected for its length, without a txn. */
-  readonly isTooLong: (i: number) => boolean;
+  readonly mayBeTooLong: (i: number) => boolean;
 
   /** Errors that the reference tree cannot predict, besides those of BEYOND_MODEL. */
   readonly believed: ReadonlySet<string>;
@@ -77,7 +77,7 @@ class Resolver {
   }
 
   run(options: ResolveOptions): Timeline {
-    const { localSessions, isTooLong } = options;
+    const { localSessions, mayBeTooLong } = options;
     const { operations } = this.#history;
     const { session, type } = this.#headers;
 
@@ -112,7 +112,7 @@ class Resolver {
         const hasZxid = operations.zxid[i]! > 0;
         if (hasZxid && this.#matchByZxid(i)) continue;
 
-        const needsTxn = hasZxid && !isTooLong(i);
+        const needsTxn = hasZxid && !mayBeTooLong(i);
         (needsTxn ? misplaced : unmatched).push(i);
       } else {
         unmatched.push(i);
@@ -304,7 +304,7 @@ class Resolver {
   #matchUnordered(
     i: number,
     row: number | undefined,
-    { believed, isTooLong }: ResolveOptions,
+    { believed, mayBeTooLong }: ResolveOptions,
   ): void {
     const { operations } = this.#history;
     if (operations.op[i] === Op.other) return;
@@ -312,7 +312,7 @@ class Resolver {
     if (row === undefined) {
       if (operations.outcome[i] === Outcome.info && this.#log.gaps.length > 0) {
         this.#fate[i] = Fate.unknown;
-      } else if (isTooLong(i)) {
+      } else if (mayBeTooLong(i)) {
         this.#setFate(i, Fate.refused, -1);
       }
       return;
