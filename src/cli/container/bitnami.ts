@@ -2,6 +2,7 @@
  * Translates the environment variables of the image `bitnami/zookeeper` (ZOO_…), which Bitnami's
  * Helm chart sets too, into a server's settings, so that Zoetrope's image can replace that image.
  */
+import { splitAtBlanks } from "../../common/blanks.ts";
 import { readText } from "../../host/config/load-config.ts";
 import { type Image, logLevelOf, refusal, type Setup, type Variables } from "./image.ts";
 
@@ -215,10 +216,7 @@ function readerOf(variables: Variables) {
     return /^(yes|true|1)$/.test(value);
   };
 
-  const list = (name: string): string[] => {
-    const items = get(name)?.split(/[\s,;]+/) ?? [];
-    return items.filter(Boolean);
-  };
+  const list = (name: string): string[] => splitAtBlanks(get(name)?.replace(/[,;]/g, " ") ?? "");
 
   return { get, isOn, list };
 }

@@ -5,6 +5,7 @@
  * official one, Bitnami's and Confluent's. Each is configured by its own environment variables. An
  * `Image` translates those variables into a `Setup`, from which prepare.ts writes a server's files.
  */
+import { trimBlanks } from "../../common/blanks.ts";
 import { StartError } from "../../host/start-error.ts";
 import type { ServerConfig } from "../../server/config/config.ts";
 
@@ -85,7 +86,7 @@ export class Variables {
 
   constructor(environment: Readonly<Record<string, string | undefined>>) {
     const entries = Object.entries(environment).map(
-      ([name, value = ""]) => [name, value.trim()] as const,
+      ([name, value = ""]) => [name, trimBlanks(value)] as const,
     );
     this.#values = new Map(
       entries.filter(([name, value]) => value !== "" && !isServiceLink(name, value)),

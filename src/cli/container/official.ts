@@ -4,6 +4,7 @@
  * image.
  */
 import { resolve } from "node:path";
+import { splitAtBlanks } from "../../common/blanks.ts";
 import { type Image, refusal } from "./image.ts";
 
 /** In this image the paths depend on variables too, so it is a function of the environment. */
@@ -19,8 +20,8 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
 
     // These variables contain lines of zoo.cfg, separated by blanks.
     const linesOf = (name: string) =>
-      (get(name)?.split(/\s+/) ?? []).map((line) => {
-        const [, key, value] = /^([^=]+)=(.*)$/.exec(line) ?? [];
+      splitAtBlanks(get(name) ?? "").map((line) => {
+        const [, key, value] = /^([^=]+)=(.*)$/s.exec(line) ?? [];
         if (key === undefined) {
           throw refusal(`ZOO_${name} must consist of words like key=value, separated by spaces.`);
         }

@@ -36,3 +36,10 @@ test("Bitnami's image sets its ports, and any key with ZOO_CFG_", () => {
 
   expect(settingsOf(bitnami, environment)).toMatchObject(expected);
 });
+
+test("a Unicode space is a part of a variable's value", () => {
+  const environment = { ZOO_CFG_EXTRA: "ssl.keyStore.password=a\u3000b=\u00a0" };
+  expect(settingsOf(official({}), environment)).toMatchObject({
+    "ssl.keyStore.password": "a\u3000b=\u00a0",
+  });
+});

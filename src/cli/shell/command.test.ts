@@ -7,11 +7,22 @@ import { expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
 import { runCli } from "./command.ts";
 
-async function cli(ensemble: TestEnsemble, ...args: readonly string[]): Promise<string> {
+function cli(ensemble: TestEnsemble, ...args: readonly string[]): Promise<string> {
+  return cliWithInput(ensemble, "", ...args);
+}
+
+/** Runs the shell with this standard input, which arrives byte by byte. */
+async function cliWithInput(
+  ensemble: TestEnsemble,
+  lines: string,
+  ...args: readonly string[]
+): Promise<string> {
+  const bytes = Array.from(Buffer.from(lines), (byte) => Buffer.of(byte));
+  const input = Readable.from(bytes, { objectMode: false });
   const output = new PassThrough();
   const said: string[] = [];
   output.on("data", (chunk) => said.push(String(chunk)));
-  const io = { input: Readable.from([]), output, errors: output, terminal: false };
+  const io = { input, output, errors: output, terminal: false };
   const exitCode = await runCli(["-server", ensemble.connectString, ...args], io);
   const text = said
     .join("")
@@ -227,4 +238,45 @@ test("a `deleteall` that fails while it lists says what it has deleted", async (
   expect(await cli(ensemble, "deleteall", "/a", "-b", "5")).toContain(
     "Insufficient permission : /a/z\nAt least 10 nodes have been deleted.",
   );
+});
+
+test.for(["00a0", "2003", "2028", "2029", "202f", "3000", "feff"])(
+  "U+%s is a part of a path or a value",
+  async (code, t) => {
+    const space = String.fromCharCode(Number.parseInt(code, 16));
+    const ensemble = await TestEnsemble.for(t, { tree: { "/price": "", "/unit": "" } });
+
+    await cliWithInput(ensemble, `set /price 10${space}000\r\nset /unit ${space}kg${space}`);
+    expect(await ensemble.tree()).toEqual({
+      "/price": `10${space}000`,
+      "/unit": `${space}kg${space}`,
+    });
+  },
+);
+
+test("`deleteall` of a path with a Unicode space deletes only that path", async (t) => {
+  const tree = { "/shop": "", "/shop\u3000old": "", "/shop\u00a0": "" };
+  const ensemble = await TestEnsemble.for(t, { tree });
+
+  await cliWithInput(ensemble, "deleteall /shop\u3000old\ndeleteall /shop\u00a0\n");
+  expect(await ensemble.tree()).toEqual({ "/shop": "" });
+});
+
+test.for([
+  ["deleteall /shop old", "Too many arguments"],
+  ["set /shop 10 000", "Too many arguments"],
+  ["setAcl /shop world:anyone:r auth::cdrwa", "Too many arguments"],
+  ["reconfig -remove 1, 2", "Too many arguments"],
+  ['deleteall "/shop', "must end with the next such quote"],
+  ['set /shop "{"a":1}"', "must end with the next such quote"],
+  ["reconfig -remove 1 -remove 2", "Option given twice: -remove"],
+  ["setAcl /shop world:anyone:RW", "Unknown perm type: R"],
+  ["close\nset /shop closed", "Not connected"],
+] as const)("%j fails, and changes nothing", async ([lines, message], t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/shop": "open" } });
+
+  const output = await cliWithInput(ensemble, lines);
+  expect(output).toContain(message);
+  expect(output).toMatch(/\n1$/);
+  expect(await ensemble.tree()).toEqual({ "/shop": "open" });
 });

@@ -124,9 +124,11 @@ async function run(options: CliOptions, io: CliIo, errors: Output): Promise<numb
       await shell.run(options.command);
     } else {
       if (!options.json) print("Welcome to ZooKeeper!\n");
-      const lines = readLines(shell, io, (hook) => {
-        interrupting = hook;
-      });
+      const lines = io.terminal
+        ? typedLines(shell, io, (hook) => {
+            interrupting = hook;
+          })
+        : pipedLines(io.input);
 
       for await (const line of lines) {
         await shell.line(line);
@@ -142,16 +144,30 @@ async function run(options: CliOptions, io: CliIo, errors: Output): Promise<numb
   }
 }
 
-/** The lines of the input. On a terminal, a prompt is shown whenever the next one is needed. */
-async function* readLines(
+/**
+ * The lines of a pipe or a file. In newer versions of Node, readline also ends a line at U+2028 and
+ * U+2029, which would cut a path or a value short.
+ */
+async function* pipedLines(input: Readable): AsyncGenerator<string> {
+  let unfinished = "";
+  for await (const chunk of input.setEncoding("utf8")) {
+    const lines = (unfinished + chunk).split(/[\r\n]/);
+    unfinished = lines.pop()!;
+    yield* lines;
+  }
+  yield unfinished;
+}
+
+/** The lines that the user types. A prompt is shown whenever the next one is needed. */
+async function* typedLines(
   shell: Shell,
-  { input, output, terminal }: CliIo,
+  { input, output }: CliIo,
   setInterruption: (hook: Interruption) => void,
 ): AsyncGenerator<string> {
   const reader = createInterface({
     input,
-    terminal,
-    ...(terminal ? { output } : {}),
+    output,
+    terminal: true,
     completer: (line, callback) => {
       complete(line, Shell.commandNames, shell.zk).then((result) => callback(null, result));
     },
@@ -159,8 +175,6 @@ async function* readLines(
 
   let isPrompting = false;
   const showPrompt = (): void => {
-    if (!terminal) return;
-
     isPrompting = true;
     reader.setPrompt(shell.prompt);
     reader.prompt();

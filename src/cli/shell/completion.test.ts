@@ -37,6 +37,11 @@ test("the first word is a command", async () => {
   expect((await completed("", {})).candidates).toEqual(COMMANDS);
 });
 
+test("a Unicode space is a part of the path that is completed", async () => {
+  const { candidates } = await completed("ls /shop\u3000o", children("shop", "shop\u3000old"));
+  expect(candidates).toEqual(["/shop\u3000old"]);
+});
+
 test("a path is completed by the children of the node so far", async () => {
   expect(await completed("get /ap", children("b", "apple", "app"))).toEqual({
     candidates: ["/app", "/apple"],

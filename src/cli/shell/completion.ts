@@ -4,6 +4,9 @@
  */
 import type { ZooKeeper } from "../../client/index.ts";
 import { childPath } from "../../client/paths.ts";
+import { BLANKS } from "../../common/blanks.ts";
+
+const LAST_WORD = new RegExp(`[^${BLANKS}]*$`);
 
 /** Candidates for the last word of a line, and that word, in readline's format. */
 export async function complete(
@@ -11,7 +14,7 @@ export async function complete(
   commands: readonly string[],
   zk: ZooKeeper,
 ): Promise<[candidates: string[], word: string]> {
-  const word = /\S*$/.exec(line)![0];
+  const word = LAST_WORD.exec(line)![0];
   if (word.startsWith("/")) return [await completePath(word, zk), word];
 
   // A command's name is expected as the first word, and after `help`.

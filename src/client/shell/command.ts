@@ -56,6 +56,12 @@ export interface Command {
   /** With fewer positional arguments than this, the usage is printed instead. */
   readonly minWords: number;
 
+  /**
+   * With more positional arguments than this, the command is rejected. Each command that changes
+   * something has this limit, because a surplus word usually is the rest of a path or a value.
+   */
+  readonly maxWords?: number;
+
   /** Runs the command. The shell prints what it throws. */
   run(scope: CommandScope, args: Arguments): Promise<void>;
 }

@@ -126,6 +126,7 @@ const set: Command = {
   usage: "[-s] [-v version] [-b] path data",
   options: "sv:b",
   minWords: 2,
+  maxWords: 2,
   async run(scope, args) {
     const [path, text] = args.words as [string, string];
     const data = args.has("b") ? parseBase64(text) : text;
@@ -138,11 +139,11 @@ const create: Command = {
   usage: "[-s] [-e] [-c] [-t ttl] path [data] [acl]",
   options: "sect:",
   minWords: 1,
+  maxWords: 3,
   async run(scope, args) {
     const [path, data, aclWord] = args.words as [string, string?, string?];
     const options = createOptions(args);
-    const acl: readonly Acl[] | undefined =
-      aclWord === undefined ? undefined : parseAcl(aclWord, scope.printErrorLine);
+    const acl: readonly Acl[] | undefined = aclWord === undefined ? undefined : parseAcl(aclWord);
 
     const created = await scope.zk.create(
       path,
@@ -182,6 +183,7 @@ const del: Command = {
   usage: "[-v version] path",
   options: "v:",
   minWords: 1,
+  maxWords: 2,
   async run(scope, args) {
     const [path, oldVersion] = args.words as [string, string?];
     if (oldVersion !== undefined) {
@@ -200,6 +202,7 @@ const deleteall: Command = {
   usage: "path [-b batch size]",
   options: "b:",
   minWords: 1,
+  maxWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
 
@@ -237,9 +240,10 @@ const setAcl: Command = {
   usage: "[-s] [-v version] [-R] path acl",
   options: "sv:R",
   minWords: 2,
+  maxWords: 2,
   async run(scope, args) {
     const [path, aclWord] = args.words as [string, string];
-    const acl = parseAcl(aclWord, scope.printErrorLine);
+    const acl = parseAcl(aclWord);
     const version = versionOf(args);
 
     if (!args.has("R")) {
@@ -256,6 +260,7 @@ const addauth: Command = {
   usage: "scheme auth",
   options: "",
   minWords: 1,
+  maxWords: 2,
   async run(scope, args) {
     const [scheme, auth] = args.words as [string, string?];
     await scope.zk.addAuth(scheme, auth ?? null);

@@ -7,6 +7,9 @@ describe("a line", () => {
     ['  set /a "hello world"  ', ["set", "/a", "hello world"]],
     ["create /a 'it is'", ["create", "/a", "it is"]],
     ['create /a ""', ["create", "/a", ""]],
+    ["set /a it's", ["set", "/a", "it's"]],
+    ["\ufeffget\t/a", ["get", "/a"]],
+    ["get /a\u3000b\u00a0", ["get", "/a\u3000b\u00a0"]],
     ["", []],
     ["   ", []],
   ])("%j is split correctly", (line, words) => {

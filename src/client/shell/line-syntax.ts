@@ -2,6 +2,7 @@
  * The syntax of the shell's command lines, which is that of zkCli: how a line is split into words,
  * and the words into options and positional arguments.
  */
+import { BLANKS } from "../../common/blanks.ts";
 
 /** Exit code for an unknown command, as in a Unix shell. */
 export const COMMAND_NOT_FOUND = 127;
@@ -17,17 +18,23 @@ export class CliError extends Error {
   }
 }
 
+/** A word in quotes that a blank or the end of the line follows, or else any other word. */
+const WORD = new RegExp(`(?:"([^"]*)"|'([^']*)')(?![^${BLANKS}])|[^${BLANKS}]+`, "g");
+
 /**
  * Splits a line into words. Quoted words keep their spaces and lose their quotes
  * (ZooKeeperMain.MyCommandOptions.parseCommand).
+ * @throws CliError if a quote is not closed. zkCli drops it, and so runs another command.
  */
 export function splitLine(line: string): string[] {
-  const words: string[] = [];
-  for (const [, word = ""] of line.trim().matchAll(/\s*([^"']\S*|"[^"]*"|'[^']*')\s*/g)) {
-    const quoted = /^(["'])(.*)\1$/s.exec(word);
-    words.push(quoted === null ? word : quoted[2]!);
-  }
-  return words;
+  // No command begins with a space of any kind, but a file may begin with a byte order mark.
+  return Array.from(line.trimStart().matchAll(WORD), ([word, doubleQuoted, singleQuoted]) => {
+    const quoted = doubleQuoted ?? singleQuoted;
+    if (quoted === undefined && /^["']/.test(word)) {
+      throw new CliError("A word that begins with a quote must end with the next such quote");
+    }
+    return quoted ?? word;
+  });
 }
 
 /** The parsed arguments of a command. Options are named without their dash. */
@@ -45,7 +52,7 @@ export interface Arguments {
  * (`-se`), as in zkCli, which uses Commons CLI.
  * @param spec the letters of the command's options, with a colon after each that takes a value:
  * "sev:". Long options follow after vertical bars, and all take a value: "sv:|file:"
- * @throws CliError if an option is unknown or lacks its value
+ * @throws CliError if an option is unknown, lacks its value, or has two values
  */
 export function parseArguments(args: readonly string[], spec: string): Arguments {
   const [letters = "", ...longOptions] = spec.split("|");
@@ -59,6 +66,11 @@ export function parseArguments(args: readonly string[], spec: string): Arguments
     return value;
   };
 
+  const setValue = (option: string, value: string): void => {
+    if (options.has(option)) throw new CliError(`Option given twice: -${option}`);
+    options.set(option, value);
+  };
+
   const parseLetters = (arg: string): void => {
     for (let index = 1; index < arg.length; index++) {
       const option = arg[index]!;
@@ -70,7 +82,7 @@ export function parseArguments(args: readonly string[], spec: string): Arguments
       if (takesValue) {
         // The value is the rest of this argument, as in `-v3`, or else the next argument.
         const rest = arg.slice(index + 1);
-        options.set(option, rest === "" ? takeValue(option) : rest);
+        setValue(option, rest === "" ? takeValue(option) : rest);
         return;
       }
 
@@ -89,7 +101,7 @@ export function parseArguments(args: readonly string[], spec: string): Arguments
     } else if (!isOption) {
       words.push(arg);
     } else if (longOptions.includes(`${name}:`)) {
-      options.set(name, takeValue(name));
+      setValue(name, takeValue(name));
     } else {
       parseLetters(arg);
     }

@@ -61,26 +61,20 @@ test("a Stat has the eleven lines of zkCli", () => {
 
 describe("an ACL", () => {
   test("is parsed and printed", () => {
-    const complaints: string[] = [];
-    const acl = parseAcl("world:anyone:r,digest:u:h:sh=:crdwa", (line) => complaints.push(line));
+    const acl = parseAcl("world:anyone:r,digest:u:h:sh=:crdwa");
     expect(acl).toEqual([
       { scheme: "world", id: "anyone", perms: Perms.READ },
       { scheme: "digest", id: "u:h:sh=", perms: Perms.ALL },
     ]);
     expect(aclText(acl)).toBe("'world,'anyone\n: r\n'digest,'u:h:sh=\n: cdrwa\n");
-    expect(complaints).toEqual([]);
   });
 
-  test("with an invalid entry is used without it, and the entry is reported", () => {
-    const complaints: string[] = [];
-    expect(parseAcl("foo,auth::rz,a:b", (line) => complaints.push(line))).toEqual([
-      { scheme: "auth", id: "", perms: Perms.READ },
-    ]);
-    expect(complaints).toEqual([
-      "foo does not have the form scheme:id:perm",
-      "Unknown perm type: z",
-      "a:b does not have the form scheme:id:perm",
-    ]);
+  test.each([
+    ["foo,auth::r", "foo does not have the form scheme:id:perm"],
+    ["auth::r,a:b", "a:b does not have the form scheme:id:perm"],
+    ["auth::rz", "Unknown perm type: z"],
+  ])("with an invalid entry is rejected: %s", (text, message) => {
+    expect(() => parseAcl(text)).toThrow(message);
   });
 });
 

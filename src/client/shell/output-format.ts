@@ -15,6 +15,7 @@ import {
   type WatchedEvent,
   ZooKeeperError,
 } from "../index.ts";
+import { CliError } from "./line-syntax.ts";
 
 /** Formats a node's metadata, as zkCli's StatPrinter does. */
 export function statText(stat: Stat): string {
@@ -80,38 +81,33 @@ function permsText(perms: number): string {
 }
 
 /**
- * Parses `scheme:id:perms,…`. Invalid entries are reported and skipped, as in zkCli (AclParser).
+ * Parses `scheme:id:perms,…`.
+ * @throws CliError for an invalid entry. zkCli (AclParser) skips it, which can lock out the owner.
  */
-export function parseAcl(text: string, printErrorLine: (line: string) => void): Acl[] {
-  const acl: Acl[] = [];
-  for (const entry of text.split(",")) {
+export function parseAcl(text: string): Acl[] {
+  return text.split(",").map((entry) => {
     // The id may contain colons itself, as in `digest:user:hash:rw`.
     const firstColon = entry.indexOf(":");
     const lastColon = entry.lastIndexOf(":");
     if (firstColon === lastColon) {
-      printErrorLine(`${entry} does not have the form scheme:id:perm`);
-      continue;
+      throw new CliError(`${entry} does not have the form scheme:id:perm`);
     }
 
-    acl.push({
+    return {
       scheme: entry.slice(0, firstColon),
       id: entry.slice(firstColon + 1, lastColon),
-      perms: parsePerms(entry.slice(lastColon + 1), printErrorLine),
-    });
-  }
-  return acl;
+      perms: parsePerms(entry.slice(lastColon + 1)),
+    };
+  });
 }
 
 /** Converts letters such as "crw" to permission bits. */
-function parsePerms(letters: string, printErrorLine: (line: string) => void): number {
+function parsePerms(letters: string): number {
   let perms = 0;
   for (const letter of letters) {
     const bit = PERMS.find(([name]) => name === letter)?.[1];
-    if (bit === undefined) {
-      printErrorLine(`Unknown perm type: ${letter}`);
-    } else {
-      perms |= bit;
-    }
+    if (bit === undefined) throw new CliError(`Unknown perm type: ${letter}`);
+    perms |= bit;
   }
   return perms;
 }

@@ -39,6 +39,7 @@ export const setquota: Command = {
   usage: "-n|-b|-N|-B val path",
   options: "n:b:N:B:",
   minWords: 0,
+  maxWords: 1,
   async run(scope, args) {
     const option = limitOptionOf(args);
     if (option === undefined) {
@@ -110,6 +111,7 @@ export const delquota: Command = {
   usage: "[-n|-b|-N|-B] path",
   options: "nbNB",
   minWords: 1,
+  maxWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
     if ((await scope.zk.exists(`${ROOT}${path}/${LIMITS}`)) === null) {

@@ -38,6 +38,7 @@ export const reconfig: Command = {
     "[-add serverId=host:port1:port2;port3[,...]]* [-remove serverId[,...]*]",
   options: "sv:|file:|members:|add:|remove:",
   minWords: 0,
+  maxWords: 0,
   async run(scope, args) {
     const change = changeOf(args, `reconfig ${this.usage}`);
     const { data, stat } = await scope.zk.reconfig(change).catch((error: unknown) => {

@@ -120,19 +120,22 @@ export class Shell {
 
   /** Executes a typed line and adds it to the history. Never rejects. */
   async line(line: string): Promise<void> {
-    const words = splitLine(line);
-    if (words.length === 0) return;
+    if (line.trim() === "") return;
 
     // As in zkCli, `history` lists itself last, so the line is added before it runs.
     this.#history.push(line);
-    await this.run(words);
+    await this.#reportOutcome(() => this.#dispatch(splitLine(line)));
   }
 
   /** Executes one command. Never rejects: errors are printed and set `exitCode`. */
   async run(words: readonly string[]): Promise<void> {
+    await this.#reportOutcome(() => this.#dispatch(words));
+  }
+
+  async #reportOutcome(command: () => Promise<void>): Promise<void> {
     try {
-      await this.#dispatch(words);
       this.exitCode = 0;
+      await command();
     } catch (error) {
       this.exitCode = error instanceof CliError ? error.exitCode : 1;
       this.#options.printError(`${errorText(error)}\n`);
@@ -156,11 +159,18 @@ export class Shell {
 
     if (!this.#isAlive()) {
       this.#options.print("Not connected\n");
+      this.exitCode = 1;
       return;
     }
 
     const parsed = parseArguments(args, command.options);
     if (parsed.words.length < command.minWords) throw new CliError(`${name} ${command.usage}`);
+    if (parsed.words.length > (command.maxWords ?? Number.POSITIVE_INFINITY)) {
+      throw new CliError(
+        `Too many arguments. Put quotes around one that contains spaces.\n${name} ${command.usage}`,
+      );
+    }
+
     await command.run(this.#scope(), parsed);
   }
 

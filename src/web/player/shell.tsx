@@ -3,6 +3,7 @@
  * keys. The caller executes the commands, which are those of zkCli.
  */
 import { useEffect, useRef, useState } from "preact/hooks";
+import { trimBlanks } from "../../common/blanks.ts";
 
 /** A command that the user has typed, or a piece of output. */
 export interface ConsoleLine {
@@ -58,7 +59,7 @@ export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanel
           event.preventDefault();
           if (line.trim() === "") return;
 
-          typed(line.trim());
+          typed(trimBlanks(line));
           setLine("");
           setHistoryDepth(0);
         }}
