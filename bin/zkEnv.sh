@@ -22,7 +22,9 @@ if [ -z "$ZOOCFGDIR" ]; then
 fi
 
 # Both of these files may set the variables below.
+ZOETROPE_ENV_FILES=
 for file in zookeeper-env.sh java.env; do
+  ZOETROPE_ENV_FILES+="${ZOOCFGDIR}/${file}"$'\n'
   if [ -f "${ZOOCFGDIR}/${file}" ]; then . "${ZOOCFGDIR}/${file}"; fi
 done
 
@@ -60,6 +62,14 @@ heap() { if [ -n "$1" ]; then echo "--max-old-space-size=$1"; fi; }
 
 # setting KEY [FILE] prints the value of a key. If several lines set the key, the last one counts.
 setting() {
-  sed -n "s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
-    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1
+  # In the locale C, sed matches the bytes of any encoding, and only ASCII blanks are spaces.
+  local value
+  value="$(LC_ALL=C sed -n \
+    "s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
+    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1)"
+
+  # printf resolves the escapes that it shares with Java, such as \u00e9. Java drops any other
+  # backslash.
+  value="$(LC_ALL=C sed -E 's/(\\[u\\tnrf])|\\/\1/g' <<<"$value")"
+  (LC_ALL=C.UTF-8 && printf '%b\n' "$value") 2>/dev/null
 }

@@ -14,6 +14,10 @@ echo "Using config: $ZOOCFG" >&2
 
 # The server takes its properties from these, and reports what is only for a JVM.
 export JVMFLAGS SERVER_JVMFLAGS ZOO_DATADIR_AUTOCREATE_DISABLE JMXPORT ZOOMAIN ZOO_LOG4J_PROP
+
+# The server runs the files that zkEnv.sh has run once more, and does not start if a line fails.
+export ZOETROPE_ENV_FILES ZOOBINDIR ZOOKEEPER_PREFIX
+
 COMMAND=("$ZOETROPE" server "$ZOOCFG")
 export NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_SERVER_HEAP")"
 

@@ -12,6 +12,7 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { HANG_MS } from "../../harness/processes/until.ts";
+import { temporaryDirectory } from "../../harness/temporary-directory.ts";
 import { connect } from "../../src/client/index.ts";
 
 test("zkCleanup.sh keeps the newest snapshots of a running server, and all of its data", async () => {
@@ -133,6 +134,37 @@ test("the server gets the flags for a JVM, also from a java.env that does not ex
 
   expect(stdout).toContain("have no effect: -Xmx1g");
   expect(stdout).toContain(`Cannot use ${root}/data/version-2 (dataDir): there is no such file`);
+});
+
+test("a line of java.env that fails stops the start, also if zoo.cfg is in another directory", async () => {
+  const root = temporaryDirectory();
+  mkdirSync(join(root, "conf"));
+  writeFileSync(
+    join(root, "conf", "java.env"),
+    'test -d "$ZOOBINDIR"\nSERVER_JVMFLAGS = "-Dzookeeper.sessionRequireClientSASLAuth=true"',
+  );
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data\nadmin.enableServer=false`);
+
+  const args = ["--config", join(root, "conf"), "start-foreground", join(root, "zoo.cfg")];
+  const { stdout, exitCode } = await execa(inCheckout("bin/zkServer.sh"), args, {
+    reject: false,
+    timeout: HANG_MS,
+  });
+
+  expect(stdout).toContain(`line 2 of ${root}/conf/java.env fails`);
+  expect(exitCode).toBe(1);
+});
+
+test.for([
+  ["donn\\u00e9es", "données"],
+  ["data\u3000", "data\u3000"],
+  ["a\\\\b\\c", "a\\bc"],
+] as const)("the scripts read the dataDir %j as the server does", async ([written, name]) => {
+  const root = temporaryDirectory();
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/${written}\n`);
+
+  await execa(inCheckout("bin/zkServer-initialize.sh"), ["--config", root]);
+  expect(readdirSync(root).sort()).toEqual([name, "zoo.cfg"]);
 });
 
 test("zkServer-initialize.sh prepares a server, and deletes data only with --force", async () => {

@@ -18,12 +18,13 @@ import {
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
+import { hasData } from "../../host/config/data-location.ts";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig, readText } from "../../host/config/load-config.ts";
 import { makeDirectory } from "../../host/disk/directories.ts";
 import { readIfThere } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
-import { parseProperties } from "../../server/config/properties.ts";
+import { lastValueOf, parseProperties } from "../../server/config/properties.ts";
 import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
 import { volumeWarnings } from "./volumes.ts";
 
@@ -69,10 +70,8 @@ export function prepare(
   // A zoo.cfg that the user has mounted takes the place of the variables' settings.
   const isMounted = !image.overwrites && existsSync(image.configFile);
   const text = isMounted ? readText(image.configFile, "configuration") : textOf(setup.settings);
-  const setting = (key: string) =>
-    parseProperties(text).findLast((entry) => entry.key === key)?.value;
-  const dataDir = setting("dataDir") ?? image.dataDir;
-  const directories = [dataDir, setting("dataLogDir") ?? dataDir];
+  const dataDir = lastValueOf(text, "dataDir") ?? image.dataDir;
+  const directories = [dataDir, lastValueOf(text, "dataLogDir") ?? dataDir];
   checkDataIsNotElsewhere(dataDir, image, others);
 
   // An existing myid wins over the variable, except in an image that overwrites its files.
@@ -181,16 +180,6 @@ function checkDataIsNotElsewhere(dataDir: string, image: Image, others: readonly
       `There is data in ${elsewhere.dataDir}, and the server would start empty in ${dataDir}. ` +
         `Use the ${elsewhere.name} image with that directory, or move the data.`,
     );
-  }
-}
-
-/** Whether the directory has a log or a snapshot. */
-function hasData(dataDir: string): boolean {
-  try {
-    return readdirSync(join(dataDir, "version-2")).some((name) => /^(log|snapshot)\./.test(name));
-  } catch (error) {
-    // Data that this user may not read is data too.
-    return (error as NodeJS.ErrnoException).code === "EACCES";
   }
 }
 

@@ -4,6 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
+import { escapedValue } from "../../server/config/properties.ts";
 import { commandLine, integer, type OptionsOf, UsageError } from "../command-line.ts";
 
 /** One server of the ensemble. */
@@ -113,11 +114,10 @@ export function zooCfg(plan: EnsemblePlan, member: MemberPlan, superPassword: st
     "tickTime=2000",
     "initLimit=10",
     "syncLimit=5",
-    // Backslashes are escape characters in Java's properties format.
-    `dataDir=${member.directory.replaceAll("\\", "\\\\")}`,
+    `dataDir=${escapedValue(member.directory)}`,
     `clientPort=${member.clientPort}`,
     `clientPortAddress=${HOST}`,
-    `zoetrope.sessionSecretFile=${sessionSecretFile(plan).replaceAll("\\", "\\\\")}`,
+    `zoetrope.sessionSecretFile=${escapedValue(sessionSecretFile(plan))}`,
     `DigestAuthenticationProvider.superDigest=super:${superHash}`,
     "4lw.commands.whitelist=*",
     `admin.serverAddress=${HOST}`,

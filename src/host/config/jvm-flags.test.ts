@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -42,3 +42,58 @@ test.each(['JVMFLAGS="-Dunclosed', "exit 0"])(
     expect(() => flagsBeside(text)).toThrow("Cannot take the flags for the JVM from");
   },
 );
+
+const DEMAND = "-Dzookeeper.sessionRequireClientSASLAuth=true";
+
+test.each([
+  `\ufeffJVMFLAGS="${DEMAND}"`,
+  `JVMFLAGS = "${DEMAND}"`,
+  `JVMFLAGS= "${DEMAND}"`,
+  `export JVMFLAGS = "${DEMAND}"`,
+  `export\u00a0JVMFLAGS="${DEMAND}"`,
+  `JVMFLAGS=-Da=1 ${DEMAND}`,
+  `export JVMFLAGS=-Da=1 ${DEMAND}`,
+  `JVMFLAGS ="${DEMAND}" && export JVMFLAGS`,
+  `JVMFLAGS="\${JVMFLAGS } ${DEMAND}"`,
+  'export JVMFLAGS="$(cat "$ZOOCFGDIR/missing" 2>/dev/null)"',
+  '. "$ZOOCFGDIR/missing"',
+])("a line of java.env that fails stops the start, and is not quoted: %j", (line) => {
+  const start = () => flagsBeside(`${line}\nJMXPORT=9999\n`);
+  expect(start).toThrow(/line 1 of \S+java\.env fails/);
+  expect(start).not.toThrow(DEMAND);
+});
+
+test.each([
+  `JVMFLAGS="${DEMAND}"\r\n`,
+  `JVMFLAGS="${DEMAND}"\n[ -f "$ZOOCFGDIR/missing" ] && . "$ZOOCFGDIR/missing"`,
+  `set -eu\necho starting >&2\nfalse || true\nJVMFLAGS="${DEMAND}"`,
+  `JVMFLAGS="--add-opens java.base/java.security=ALL-UNNAMED -Dlog.zookeeper.a=1 ${DEMAND}"`,
+])("a java.env whose lines work is obeyed: %j", (text) => {
+  expect(flagsBeside(text).properties.get("zookeeper.sessionRequireClientSASLAuth")).toBe("true");
+});
+
+test.each([
+  `“${DEMAND}”`,
+  `"${DEMAND}"`,
+  DEMAND.replace("-", "–"),
+  DEMAND.replace("-D", "-D "),
+  DEMAND.replace("-D", "-d"),
+  `-Xmx1g${DEMAND}`,
+  `-Da=1\u00a0${DEMAND}`,
+])("a flag that would be lost stops the start: %s", (flags) => {
+  expect(() => flagsBeside(`JVMFLAGS='${flags}'`)).toThrow("in a form that would have no effect");
+});
+
+test.each(["@flags", "-XX:VMOptionsFile=flags"])("a file of flags stops the start: %s", (flag) => {
+  expect(() => flagsBeside(`JVMFLAGS=${flag}`)).toThrow("flags are not read from such a file");
+});
+
+test("a Unicode space is a part of a flag", () => {
+  expect(flagsBeside("JVMFLAGS=-Da=b\u3000c").properties.get("a")).toBe("b\u3000c");
+});
+
+test("a link to a missing script stops the start", () => {
+  const { directory } = flagsBeside("");
+  symlinkSync("missing", join(directory, "zookeeper-env.sh"));
+  expect(() => jvmFlagsFor(join(directory, "zoo.cfg"), [])).toThrow("it cannot be read");
+});

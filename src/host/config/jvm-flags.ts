@@ -5,8 +5,9 @@
  * would start unprotected.
  */
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { lstatSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { splitAtBlanks } from "../../common/blanks.ts";
 import { systemProperties } from "../../server/config/properties.ts";
 import { StartError } from "../start-error.ts";
 
@@ -29,6 +30,32 @@ const FLAGS = [
 
 const VARIABLES = [...FLAGS, "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
 
+/** Flags with which Java reads further flags from a file. */
+const NAMES_FILE = /^(@|-XX:(Flags|VMOptionsFile)=)/;
+
+/**
+ * A setting that does not begin a word with exactly `-D`: the word has a quote or another dash
+ * before it, or the blank after the previous flag is missing.
+ */
+const MALFORMED_SETTING = /(?:^-*d?|(?<!^-)D)((?:zookeeper|java\.security)\.[\w.]+)=/;
+
+/**
+ * Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
+ * after each. What the files print goes to standard error. So does the place of each command that
+ * fails, even in `$(…)`, in the form of bash's own errors.
+ */
+const SCRIPT = `
+  set -o errtrace
+  trap '[ -z "\${BASH_SOURCE-}" ] || echo "$BASH_SOURCE: line $LINENO: failed" >&3' ERR
+  exec 3>&2
+  for file; do
+    ZOOCFGDIR="\${file%/*}"
+    test -r "$file" && bash -n "$file" || exit
+    . "$file" >&2
+  done
+  JVMFLAGS="\${JAVA_OPTS-} \${JVMFLAGS-}"
+  printf '%s\\0' ${VARIABLES.map((name) => `"\${${name}-}"`).join(" ")}`;
+
 export interface JvmFlags {
   /** Java system properties. */
   readonly properties: ReadonlyMap<string, string>;
@@ -39,11 +66,11 @@ export interface JvmFlags {
 /**
  * Collects the system properties for the server that `configFile` describes.
  * @param given arguments of the form `-DKEY=VALUE`, which have precedence
- * @throws StartError if one of the files cannot be run
+ * @throws StartError if a line of one of the files fails, or if a flag would be lost
  */
 export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFlags {
   const env = variablesIn(resolve(dirname(configFile)));
-  const flags = FLAGS.flatMap((name) => env[name]?.split(/\s+/) ?? []).filter(Boolean);
+  const flags = FLAGS.flatMap((name) => flagsIn(name, env[name] ?? ""));
   if (env["ZOO_DATADIR_AUTOCREATE_DISABLE"]) flags.push("-Dzookeeper.datadir.autocreate=false");
 
   // Java sets these properties itself, and a JAAS file may refer to them.
@@ -71,32 +98,86 @@ export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFl
   };
 }
 
-/** The environment as it is after the shell scripts in `directory` have run. */
+/**
+ * The words of a variable.
+ * @throws StartError if one of them has settings that would not take effect
+ */
+function flagsIn(variable: string, value: string): string[] {
+  const flags = splitAtBlanks(value);
+
+  for (const flag of flags) {
+    if (NAMES_FILE.test(flag)) {
+      throw refusal(
+        `${variable} has ${flag}, but flags are not read from such a file. Move its -D flags ` +
+          `into ${variable}.`,
+      );
+    }
+
+    const [, key] = MALFORMED_SETTING.exec(flag) ?? [];
+    if (key !== undefined) {
+      throw refusal(
+        `${variable} has ${key} in a form that would have no effect. Write -D${key}=VALUE, with ` +
+          "a plain space before it, and without quotes of its own.",
+      );
+    }
+  }
+
+  return flags;
+}
+
+/** The environment as it is after the shell scripts have run. */
 function variablesIn(directory: string): Readonly<Record<string, string | undefined>> {
-  const files = FILES.map((name) => join(directory, name)).filter((file) => existsSync(file));
+  const files = scriptsFor(directory);
   if (files.length === 0) return process.env;
 
-  // Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
-  // after each. What the files print goes to standard error.
-  const values = VARIABLES.map((name) => `"$${name}"`).join(" ");
-  const script =
-    'for file; do test -r "$file" && bash -n "$file" || exit; . "$file" >&2; done; ' +
-    `JVMFLAGS="$JAVA_OPTS $JVMFLAGS"; printf '%s\\0' ${values}`;
-  const env = { ...process.env, ZOOCFGDIR: directory, JAVA_OPTS: "" };
-  const { stdout, stderr, error } = spawnSync("bash", ["-c", script, "bash", ...files], {
+  // Bash must report its errors in English, because they are parsed below.
+  const env = { ...process.env, JAVA_OPTS: "", LC_ALL: "C" };
+  const { stdout, stderr, error } = spawnSync("bash", ["-c", SCRIPT, "bash", ...files], {
     env,
     encoding: "utf8",
   });
+  const cannotRead = `Cannot take the flags for the JVM from ${files.join(" and ")}`;
 
-  const found = stdout?.split("\0") ?? [];
-  if (found.length > VARIABLES.length) {
-    return Object.fromEntries(VARIABLES.map((name, index) => [name, found[index]]));
+  // Bash continues after a line that fails, but that line may be the one that demands
+  // authentication. The rest of its message is not shown, because it may quote a password.
+  const [, file, line] = /^(.+?): line (\d+): /m.exec(stderr ?? "") ?? [];
+  if (file !== undefined) {
+    throw refusal(
+      `${cannotRead}: line ${line} of ${file} fails. Run that file with bash to see why. Common ` +
+        "causes are spaces around =, a byte order mark, and Windows line ends.",
+    );
   }
 
-  const why =
-    error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
-  throw new StartError(
-    "BAD_ENVIRONMENT",
-    `Cannot take the flags for the JVM from ${files.join(" and ")}: ${why}.`,
-  );
+  const found = stdout?.split("\0") ?? [];
+  if (found.length <= VARIABLES.length) {
+    const why =
+      error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
+    throw refusal(`${cannotRead}: ${why}.`);
+  }
+
+  return Object.fromEntries(VARIABLES.map((name, index) => [name, found[index]]));
+}
+
+/** The scripts that zkServer.sh has run, if it started this process, and those in `directory`. */
+function scriptsFor(directory: string): string[] {
+  const beside = FILES.map((name) => join(directory, name));
+  const elsewhere = (process.env["ZOETROPE_ENV_FILES"]?.match(/.+/g) ?? [])
+    .map((file) => resolve(file))
+    .filter((file) => !beside.includes(file));
+
+  return [...elsewhere, ...beside].filter(isThere);
+}
+
+/** A link counts even if its target is missing, as when a secret is not mounted. */
+function isThere(file: string): boolean {
+  try {
+    lstatSync(file);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function refusal(sentence: string): StartError {
+  return new StartError("BAD_ENVIRONMENT", sentence);
 }

@@ -24,6 +24,7 @@ import { readIfThere, replaceFile } from "../disk/files.ts";
 import { heapLimitBytes } from "../heap-limit.ts";
 import { memoryLimitBytes } from "../host-facts.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
+import { checkDataLocation } from "./data-location.ts";
 
 export { StartError } from "../start-error.ts";
 
@@ -47,7 +48,8 @@ export function readConfigFile(
   properties: ReadonlyMap<string, string> = new Map(),
   text = readText(file, "configuration"),
 ): ParsedConfig {
-  return parseConfig(text, file, readText, properties, loadModule, availableMemory());
+  const parsed = parseConfig(text, file, readText, properties, loadModule, availableMemory());
+  return { ...parsed, warnings: [...parsed.warnings, ...checkDataLocation(file, parsed.config)] };
 }
 
 /** Like `readConfigFile`, for an object with the keys of zoo.cfg. */

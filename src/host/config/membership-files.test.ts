@@ -28,7 +28,7 @@ server.3=c:2888:3888
 group.1=1:2:3
 `;
 
-function started(text: string) {
+function started(text: string | Buffer) {
   const folder = temporaryDirectory();
   const file = join(folder, "zoo.cfg");
   writeFileSync(file, text);
@@ -162,4 +162,15 @@ test.each([
 
   await files.settled();
   expect(read("zoo.cfg").match(/^(secureC|c)lientPort=.*/gm) ?? []).toEqual(expected);
+});
+
+test("the lines that stay keep their bytes, and a byte order mark hides no server line", async () => {
+  const kept = "# donn\xe9es\ndataDir=/voil\xc3\xa0\ninitLimit=10\nsyncLimit=5\n";
+  const text = `\xef\xbb\xbfserver.1=a:2888:3888\nserver.2=b:2888:3888\n${kept}`;
+  const { file, files } = started(Buffer.from(text, "latin1"));
+
+  files.store("server.1=a:2888:3888:participant\nversion=100000000");
+  await files.settled();
+
+  expect(readFileSync(file, "latin1")).toBe(`${kept}dynamicConfigFile=${file}.dynamic.100000000\n`);
 });

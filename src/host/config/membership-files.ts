@@ -33,6 +33,7 @@ import {
   clientAddressesOf,
   parseServerSpec,
 } from "../../server/config/ensemble/server-address.ts";
+import { escapedValue } from "../../server/config/properties.ts";
 import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
@@ -175,13 +176,15 @@ export class MembershipFiles {
 
     const dynamicFile = `${file}.dynamic.${version}`;
     const [bytes, permissions] = await Promise.all([readFile(file), stat(file)]);
-    const before = bytes.toString("utf8");
+
+    // Latin-1 has a character for each byte, so the lines that stay keep their bytes.
+    const before = bytes.toString("latin1");
     const after = this.#rewritten(before, dynamicFile, ownLine);
 
     // zoo.cfg is replaced last, so that it never refers to a file that does not exist.
     await replaceFile(dynamicFile, lines.sort().join("\n"), permissions);
-    if (SERVER_LINE.test(before)) await replaceFile(`${file}.bak`, bytes, permissions);
-    if (after !== before) await replaceFile(file, after, permissions);
+    if (SERVER_LINE.test(String(bytes))) await replaceFile(`${file}.bak`, bytes, permissions);
+    if (after !== before) await replaceFile(file, Buffer.from(after, "latin1"), permissions);
     return true;
   }
 
@@ -244,15 +247,17 @@ function withDynamicFile(
 
   for (let index = 0; index < lines.length; index++) {
     const first = index;
-    if (!COMMENT.test(lines[index]!)) {
+
+    // A line is classified as the server reads it: as UTF-8, and without a byte order mark.
+    const start = Buffer.from(lines[first]!, "latin1").toString().trimStart();
+    if (!COMMENT.test(start)) {
       while (CONTINUED.test(lines[index]!) && index + 1 < lines.length) index++;
     }
 
-    const start = lines[first]!.trimStart();
     const [, port = ""] = CLIENT_ADDRESS_KEY.exec(start) ?? [];
     const isReplaced = DYNAMIC_KEY.test(start) || replacedPorts.includes(port);
     if (!isReplaced) kept.push(...lines.slice(first, index + 1));
   }
 
-  return `${kept.join("\n")}\ndynamicConfigFile=${dynamicFile.replace(/\\/g, "\\\\")}\n`;
+  return `${kept.join("\n")}\ndynamicConfigFile=${escapedValue(dynamicFile)}\n`;
 }

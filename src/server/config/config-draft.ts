@@ -8,8 +8,12 @@ import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
 import { similarKey } from "./keys/similar-key.ts";
-import { parseProperties, type SettingEntry } from "./properties.ts";
-import { refuseUnknownProtection, refuseUnsupportedProtection } from "./security/protection.ts";
+import { lastValueOf, parseProperties, type SettingEntry } from "./properties.ts";
+import {
+  refuseMisplacedProtection,
+  refuseUnknownProtection,
+  refuseUnsupportedProtection,
+} from "./security/protection.ts";
 import { parseVersion, ServerLines, versionInName } from "./server-lines.ts";
 import type { MutableSettings, Settings } from "./settings.ts";
 
@@ -131,12 +135,15 @@ export class ConfigDraft {
 
     for (const [name, value] of properties) {
       const rule = ruleFor(name);
+      const key = name.replace(/^zookeeper\./, "");
       this.properties.set(name, value);
       refuseUnsupportedProtection(place, name, value);
 
       if (rule !== undefined && (rule.isSystemProperty || name.startsWith("java."))) {
         this.#apply(rule, place, name, value);
-      } else if (ruleFor(name.replace(/^zookeeper\./, "")) !== undefined) {
+      } else if (ruleFor(key) !== undefined) {
+        const isInFile = lastValueOf(this.source.text, key) !== undefined;
+        if (!isInFile) refuseMisplacedProtection(place, name, value);
         this.warnings.push(
           `${placeText(place)}: ${name} is ignored; ` +
             `this setting is read only from ${this.source.name}.`,

@@ -572,9 +572,7 @@ describe("incomplete protection prevents the start", () => {
   test("protection that has no effect in Apache either causes a warning", () => {
     const lines =
       "admin.needClientAuth=true\nadmin.portUnification=true\nssl.quorum.trustStore.location=t.pem";
-    const properties = new Map(Object.entries({ "zookeeper.sslQuorum": "true" }));
-    expect(parseConfig(ensemble + lines, "zoo.cfg", undefined, properties).warnings).toEqual([
-      expect.stringContaining("zookeeper.sslQuorum is ignored"),
+    expect(parseConfig(ensemble + lines, "zoo.cfg").warnings).toEqual([
       expect.stringContaining("admin.needClientAuth protects nothing"),
     ]);
   });
@@ -776,3 +774,15 @@ test("a reconfig may not make the configuration longer than 65,536 characters", 
   expect(problemOfConfiguration(ofLength(65_536), settings)).toBeNull();
   expect(problemOfConfiguration(ofLength(65_537), settings)).toContain("more than 65536");
 });
+
+test.each(["sslQuorum", "quorum.auth.serverRequireSasl"])(
+  "the protection %s stops the start if only a flag sets it, where it has no effect",
+  (key) => {
+    const flags = new Map([[`zookeeper.${key}`, "true"]]);
+    const start = (lines: string) =>
+      parseConfig(`dataDir=/d\n${lines}`, "zoo.cfg", undefined, flags);
+
+    expect(() => start("")).toThrow(`Set ${key} in zoo.cfg.`);
+    expect(start(`${key}=true`).warnings).toContainEqual(expect.stringContaining("is ignored"));
+  },
+);

@@ -52,6 +52,8 @@ test.for([
   ],
   ["a backslash at the end of the file", "a=1\\", [["a", "1", 1]]],
   ["a key without a value", "a", [["a", "", 1]]],
+  ["a byte order mark", "\ufeffa=1", [["a", "1", 1]]],
+  ["Unicode spaces around a value", "a= \u3000b\u00a0 ", [["a", "\u3000b\u00a0", 1]]],
   ["a second separator", "a==1 ", [["a", "=1", 1]]],
 ] as const)("%s", ([, file, expected]) => {
   expect(parseProperties(file).map(({ key, value, line }) => [key, value, line])).toEqual(expected);

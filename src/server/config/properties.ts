@@ -3,6 +3,7 @@
  * line of every entry: `key=value`, `key: value` or `key value`, comments with `#` or `!`,
  * continuation lines and escapes with a backslash.
  */
+import { trimBlanks } from "../../common/blanks.ts";
 
 /** One key of a file with its value, both without escapes. */
 export interface PropertyEntry {
@@ -22,24 +23,38 @@ export function parseProperties(text: string): PropertyEntry[] {
 
   for (let index = 0; index < lines.length; index++) {
     const line = index + 1;
+
+    // No key begins with a space of any kind, so this also drops a byte order mark.
     let logical = lines[index]!.trimStart();
     if (logical === "" || logical.startsWith("#") || logical.startsWith("!")) continue;
 
     while (endsWithContinuation(logical) && index + 1 < lines.length) {
       index++;
-      logical = logical.slice(0, -1) + lines[index]!.trimStart();
+      logical = logical.slice(0, -1) + lines[index]!.replace(/^[ \t\f]+/, "");
     }
 
     const keyEnd = endOfKey(logical);
     const value = logical.slice(keyEnd).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
     entries.push({
       key: unescaped(logical.slice(0, keyEnd)).trim(),
-      value: unescaped(value).trim(),
+      value: trimBlanks(unescaped(value)),
       line,
     });
   }
 
   return entries;
+}
+
+/** The value of the last line that sets this key. */
+export function lastValueOf(text: string, key: string): string | undefined {
+  return parseProperties(text).findLast((entry) => entry.key === key)?.value;
+}
+
+/** A value in printable ASCII, which means the same in whichever encoding its file is read. */
+export function escapedValue(value: string): string {
+  return value
+    .replaceAll("\\", "\\\\")
+    .replace(/[^ -~]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }
 
 /**

@@ -276,21 +276,42 @@ const PROTECTS_IF_OFF = /allowSaslFailedClient/i;
 /** Apache ZooKeeper has or ignores these keys, and they protect nothing there either. */
 const HARMLESS = /requireClientAuthScheme$|^(zookeeper\.)?(javax|jdk|com\.sun)\./;
 
-/**
- * For a key that this version does not know. It may come from a newer ZooKeeper, or be misspelled.
- * @throws ConfigError if the key or its nearest known key looks like a protection, and the value
- * asks for it
- */
-export function refuseUnknownProtection(place: Place, key: string, value: string): void {
+/** The protection that this key or its nearest known key seems to ask for with this value. */
+function protectionAskedBy(key: string, value: string): string | undefined {
+  if (value === "" || HARMLESS.test(key)) return undefined;
+
   const similar = similarKey(key);
   const resembles = (pattern: RegExp) => pattern.test(key) || pattern.test(similar ?? "");
   const isOff = value.toLowerCase() === "none" || !isOn(value);
 
   const meaningIfOn = PROTECTIVE_WORDS.find(([pattern]) => resembles(pattern))?.[1];
   const meaningIfOff = resembles(PROTECTS_IF_OFF) ? "required authentication" : undefined;
-  const meaning = isOff ? meaningIfOff : meaningIfOn;
-  if (meaning === undefined || value === "" || HARMLESS.test(key)) return;
+  return isOff ? meaningIfOff : meaningIfOn;
+}
 
+/**
+ * For a system property whose key takes effect only in zoo.cfg, where it is not set.
+ * @throws ConfigError if it asks for a protection
+ */
+export function refuseMisplacedProtection(place: Place, name: string, value: string): void {
+  const key = name.replace(/^zookeeper\./, "");
+  const meaning = protectionAskedBy(key, value);
+  if (meaning === undefined) return;
+
+  const problem = `${name} sets ${meaning}, but has no effect as a flag. Set ${key} in zoo.cfg.`;
+  throw new ConfigError(place, name, "…", "no such flag", problem);
+}
+
+/**
+ * For a key that this version does not know. It may come from a newer ZooKeeper, or be misspelled.
+ * @throws ConfigError if the key or its nearest known key looks like a protection, and the value
+ * asks for it
+ */
+export function refuseUnknownProtection(place: Place, key: string, value: string): void {
+  const meaning = protectionAskedBy(key, value);
+  if (meaning === undefined) return;
+
+  const similar = similarKey(key);
   const hint = similar === null ? "" : ` Did you mean ${similar}?`;
   const problem =
     `the unknown key ${key} seems to set ${meaning}, and ignoring it might admit somebody whom ` +
