@@ -169,7 +169,7 @@ export function exampleServer(
     lastProcessedZxid: zxid,
     shownZxid: zxid,
     nodeCount: () => 9,
-    isVisibleToAll: (path) => path === "/",
+    isVisibleToAll: (path) => path === "/" || path === "/zookeeper",
     largestSubtrees: (path, maxDepth) => largestSubtrees(new Database(), path, maxDepth),
     ttlNodes: () => ({ created: 3, deleted: 1 }),
     ephemeralCount: () => 2,

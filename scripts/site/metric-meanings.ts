@@ -9,7 +9,8 @@ export const MEANINGS: Meanings = {
     ephemerals_count: "The number of ephemeral znodes.",
     approximate_data_size:
       "The bytes of all paths and data. The process needs more memory than that.",
-    write_per_namespace: "The bytes of path and data of each write, by top-level znode.",
+    write_per_namespace:
+      "The bytes of path and data of each write, by top-level znode, if any client may list these.",
     ttl_node_created_count: "TTL nodes that were created, also by a replay of the log.",
     ttl_node_deleted_count: "TTL nodes that were deleted, also by a replay of the log.",
     digest_mismatches_count: "Transactions after which the tree differed from the leader's.",

@@ -9,8 +9,12 @@ import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 import { SUPER_HEADERS, SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { connect } from "../../src/client/index.ts";
+import { ADMIN_COMMAND_NAMES } from "../../src/server/admin/admin-commands.ts";
 
 const NOBODY = { authorization: "digest nobody:nothing" };
+
+/** With this header, a request over loopback counts as one from another machine. */
+const STRANGER = { "x-forwarded-for": "192.0.2.1" };
 
 function settingsFor(port: number): string[] {
   const admin = [
@@ -77,6 +81,56 @@ test("the ACL of the root gives nobody the whole tree, and no other site may ask
   expect(ensemble.logs).toContain(
     "user=nobody,127.0.0.1\tip=127.0.0.1\toperation=lead\tresult=failure",
   );
+});
+
+test("commands that show paths need loopback or the super user", async () => {
+  const [port] = (await freePorts(1)) as [number];
+  await using _ = await startEnsemble({ servers: 1, settings: settingsFor(port) });
+
+  for (const command of [
+    "dump",
+    "%64ump",
+    "watches",
+    "wchc",
+    "watches_by_path",
+    "wchp",
+    "subtrees",
+  ]) {
+    const status = (headers: Record<string, string>) => statusOf(port, "GET", command, headers);
+    expect(await status({}), command).toBe(200);
+    expect(await status(STRANGER), command).toBe(401);
+    expect(await status({ ...STRANGER, ...NOBODY }), command).toBe(403);
+    expect(await status({ ...STRANGER, ...SUPER_HEADERS }), command).toBe(200);
+  }
+});
+
+test.for([
+  ["an ACL on the root", []],
+  ["enforced authentication", ["enforce.auth.enabled=true", "enforce.auth.schemes=digest"]],
+] as const)("with %s, nothing shows a stranger a name or a value", async ([, settings]) => {
+  const [port] = (await freePorts(1)) as [number];
+  await using ensemble = await startEnsemble({
+    servers: 1,
+    settings: [...settingsFor(port), ...settings],
+  });
+
+  await using zk = connect(ensemble.addresses);
+  await zk.addAuth("digest", "owner:hidden-password");
+  if (settings.length === 0) await zk.setAcl("/", [{ scheme: "auth", id: "", perms: 31 }]);
+  await zk.create("/hidden-name", "hidden-value", { ephemeral: true });
+  await zk.exists("/hidden-watch", () => {});
+
+  const commands = ADMIN_COMMAND_NAMES.map((name) => `commands/${name}`);
+  for (const path of ["", "metrics", "livez", "readyz", ...commands]) {
+    const answer = await fetch(`http://127.0.0.1:${port}/${path}`, { headers: STRANGER });
+    expect(await answer.text(), path).not.toMatch(/hidden-(name|value|watch|password)/);
+  }
+  for (const word of ["srvr", "mntr"]) {
+    expect(await ensemble.server(1).ask(word), word).not.toContain("hidden");
+  }
+
+  const metrics = await fetch(`http://127.0.0.1:${port}/metrics`, { headers: STRANGER });
+  expect(await metrics.text()).toContain("znode_count");
 });
 
 test("a login that the client port would not accept is not accepted here", async () => {

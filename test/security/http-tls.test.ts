@@ -156,6 +156,14 @@ describe.skipIf(!openssl)(`HTTP with TLS${unless(openssl, "openssl")}`, () => {
 
   test.for([
     { admin: ["portUnification=true"], callers: [] },
+    { admin: ["portUnification=true", "needClientAuth=true"], callers: CERTIFIED },
+  ])("$admin shows paths to $callers on other machines", async ({ admin, callers }) => {
+    const port = await startAdminServer("clientPort", admin);
+    expect(await served(port, "/commands/dump", { via: "1.1 proxy" })).toEqual(callers);
+  });
+
+  test.for([
+    { admin: ["portUnification=true"], callers: [] },
     { admin: ["forceHttps=true", "needClientAuth=true"], callers: CERTIFIED },
     { admin: ["forceHttps=true", "needClientAuth=true", "snapshot.enabled=false"], callers: [] },
   ])(

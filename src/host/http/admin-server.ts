@@ -4,15 +4,18 @@
  * `/readyz`, and the live page at `/`.
  */
 import type { IncomingMessage } from "node:http";
+import type { TLSSocket } from "node:tls";
 import {
   ADMIN_COMMAND_NAMES,
   answerCommand,
   showsFiles,
+  showsPaths,
 } from "../../server/admin/admin-commands.ts";
 import { healthOf } from "../../server/admin/health.ts";
 import type { OperatedServer } from "../../server/admin/view.ts";
 import { builtFile } from "./built-file.ts";
-import { refuseUnlessGet } from "./command-answers.ts";
+import { isFromThisMachine } from "./callers.ts";
+import { commandFailure, refuseUnlessGet } from "./command-answers.ts";
 import type { HttpAnswer, HttpRoute } from "./http-service.ts";
 
 /** The live page (src/web/live) as built by `scripts/web`. */
@@ -23,13 +26,23 @@ const PAGE_NOT_BUILT =
   "The live page is not built yet. After npm start, it appears here within about a minute.\n" +
   "If you have started this server in another way, run npm run build.\n";
 
-/** @param commandUrl the path below which the commands are, such as `/commands` */
-export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRoute[] {
+const PATHS_ARE_PRIVATE =
+  "This command shows the paths of znodes. Send it to localhost on the server's own machine, or " +
+  "authenticate as the super user or with a client certificate";
+
+/**
+ * @param commandUrl the path below which the commands are, such as `/commands`
+ * @param forSuperUser restricts a route to the super user
+ */
+export function adminRoutes(
+  server: OperatedServer,
+  commandUrl: string,
+  forSuperUser: (operation: string, route: HttpRoute) => HttpRoute,
+): HttpRoute[] {
   const index = (request: IncomingMessage): HttpAnswer =>
     refuseUnlessGet(request) ?? { body: indexPage(commandUrl) };
 
-  const command = (url: URL): HttpAnswer | Promise<HttpAnswer> => {
-    const name = decoded(url.pathname.slice(commandUrl.length + 1));
+  const run = (name: string, url: URL): HttpAnswer | Promise<HttpAnswer> => {
     const answer = (): HttpAnswer => ({
       headers: { "content-type": "application/json" },
       body: answerCommand(server, name, (key) => url.searchParams.get(key) ?? undefined),
@@ -39,13 +52,30 @@ export function adminRoutes(server: OperatedServer, commandUrl: string): HttpRou
     return new Promise<void>((listed) => server.view.host.listDataFiles(listed)).then(answer);
   };
 
+  const command: HttpRoute["handle"] = (request, url, caller) => {
+    const name = decoded(url.pathname.slice(commandUrl.length + 1));
+    const { headers } = request;
+
+    // ACLs do not apply to commands, so a stranger gets none that shows paths.
+    const hasCertificate = (caller.socket as Partial<TLSSocket>).authorized === true;
+    const isKnown = hasCertificate || isFromThisMachine(headers, caller.socket);
+    if (isKnown || !showsPaths(name)) return run(name, url);
+
+    if (headers.authorization === undefined) return commandFailure(name, 401, PATHS_ARE_PRIVATE);
+    const route = forSuperUser(name, { path: url.pathname, handle: () => run(name, url) });
+    return route.handle(request, url, caller);
+  };
+
   return [
     { path: "/livez", urgent: true, handle: () => probe(server, "live") },
     { path: "/readyz", urgent: true, handle: () => probe(server, "ready") },
     { path: "/", handle: (request) => refuseUnlessGet(request) ?? livePage() },
     { path: commandUrl, handle: index },
     { path: `${commandUrl}/`, handle: index },
-    { path: `${commandUrl}/*`, handle: (request, url) => refuseUnlessGet(request) ?? command(url) },
+    {
+      path: `${commandUrl}/*`,
+      handle: (request, url, caller) => refuseUnlessGet(request) ?? command(request, url, caller),
+    },
   ];
 }
 

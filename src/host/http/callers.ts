@@ -125,13 +125,22 @@ export function missingTlsRefusal(
   );
 }
 
+/** Headers that reveal a proxy. A proxy need not add any of them. */
+const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|x-envoy-.*)$/;
+
+/** Whether a request came over loopback, with no sign that a proxy has passed it on. */
+export function isFromThisMachine(headers: IncomingHttpHeaders, socket: Socket): boolean {
+  const isProxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
+  return !isProxied && isLoopback(socket.remoteAddress ?? "") && isLoopback(nameIn(headers.host));
+}
+
 /** The name or address in a Host header; empty if there is none. */
-export function nameIn(host = ""): string {
+function nameIn(host = ""): string {
   const [, address, name] = /^(?:\[(.*)\]|([^:]*))(?::\d+)?$/.exec(host) ?? [];
   return (address ?? name ?? "").toLowerCase();
 }
 
 /** Whether this name or address is reachable only from the machine itself. */
-export function isLoopback(host: string): boolean {
+function isLoopback(host: string): boolean {
   return host === "localhost" || host === "::1" || /^(::ffff:)?127(\.\d+){3}$/.test(host);
 }

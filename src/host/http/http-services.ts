@@ -144,7 +144,7 @@ function adminService(
     restricted("lead", lead),
     ...shed.map((route) => restricted("shed_connections", route)),
     inspectorRoute(),
-    ...adminRoutes(server, commandUrl),
+    ...adminRoutes(server, commandUrl, restricted),
     // The metrics are also available here, in case no exporter is configured.
     ...metricsRoutes(server, config.metricsExportProcess),
   ];

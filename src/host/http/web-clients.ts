@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import type { WebSocket } from "ws";
 import type { ServerConfig } from "../../server/config/config.ts";
-import { foreignPageRefusal, isLoopback, missingTlsRefusal, nameIn, type Site } from "./callers.ts";
+import { foreignPageRefusal, isFromThisMachine, missingTlsRefusal, type Site } from "./callers.ts";
 import type { Upgrade } from "./http-service.ts";
 
 const CLIENT_PATH = "/client";
@@ -17,12 +17,6 @@ export const INSPECTION_PATH = "/inspection";
 
 /** Larger requests are sent in several messages. */
 const MAX_MESSAGE_BYTES = 2 ** 20;
-
-/**
- * Headers that reveal a proxy, behind which a remote browser would look like a local one. A proxy
- * need not add any of them, which is why `zoetrope.adminClients=local` is not the default.
- */
-const PROXY_HEADER = /^(forwarded|via|x-forwarded-.*|x-real-ip|x-envoy-.*)$/;
 
 export interface WebClientsOptions {
   readonly config: Pick<ServerConfig, "adminClients" | "clientPort" | "clientTls">;
@@ -79,9 +73,7 @@ export function refusalOf(
   const refusal = foreignPageRefusal(headers, site) ?? missingTlsRefusal(carrier, config);
   if (refusal !== null || config.adminClients === "all") return refusal;
 
-  const isProxied = Object.keys(headers).some((name) => PROXY_HEADER.test(name));
-  const isLocal = isLoopback(carrier.remoteAddress ?? "") && isLoopback(nameIn(headers.host));
-  if (isLocal && !isProxied) return null;
+  if (isFromThisMachine(headers, carrier)) return null;
   return (
     "Only a browser on the server's own machine may connect as a client, and it must use the " +
     "address localhost (zoetrope.adminClients=local)"

@@ -25,6 +25,11 @@ export function showsFiles(name: string): boolean {
   return BY_NAME.get(name)?.showsFilesIn.includes("json") ?? false;
 }
 
+/** Whether the answer to this command has paths of znodes. */
+export function showsPaths(name: string): boolean {
+  return BY_NAME.get(name)?.showsPaths ?? false;
+}
+
 /**
  * Runs a command, and returns its JSON answer in short pieces. Errors are answers too: the member
  * `error` has the message, and is null otherwise.

@@ -58,6 +58,9 @@ interface Renderings<R> {
 
   /** The formats that show something of `host.dataFiles()`. Only these wait for a new listing. */
   readonly showsFilesIn?: readonly Format[];
+
+  /** Whether the answer has paths of znodes, which the AdminServer does not show to everybody. */
+  readonly showsPaths?: true;
 }
 
 /** The definition of a command that only reads. */
@@ -76,6 +79,7 @@ export interface Command {
   readonly word: string | null;
   readonly whileNotServing: "words" | "all" | null;
   readonly showsFilesIn: readonly Format[];
+  readonly showsPaths: boolean;
   readonly text: (server: OperatedServer, args: Arguments) => string | Iterable<string>;
   readonly json: (server: OperatedServer, args: Arguments) => JsonObject;
 }
@@ -102,6 +106,7 @@ function bindFormats<R>(
     word: word ?? null,
     whileNotServing: whileNotServing ?? null,
     showsFilesIn: renderings.showsFilesIn ?? [],
+    showsPaths: renderings.showsPaths ?? false,
     text: (server, args) => text(run(server, args)),
     json: (server, args) => json(run(server, args)),
   };

@@ -236,7 +236,8 @@ function sumOf(numbers: readonly number[]): number {
   return numbers.reduce((sum, number) => sum + number, 0);
 }
 
-function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
+function summariesOf(view: ServerView): SummaryMetric[] {
+  const { counters, config } = view;
   const summary = (name: string, series: Series, quantiles = QUANTILES): SummaryMetric => ({
     type: "summary",
     name,
@@ -247,6 +248,9 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
   // The writes of this server's own clients, as opposed to those that came through other servers.
   const localWrites = config.standalone ? 0 : counters.updateLatency.count;
   const otherWrites = Math.max(0, counters.txnsApplied - localWrites);
+
+  // Metrics need no authentication, so they name only znodes that anybody could list as a client.
+  const namespaces = mayAnybodyListRoot(view) ? counters.writeSizes.entries() : [];
 
   return [
     summary("readlatency", counters.readLatency),
@@ -272,11 +276,19 @@ function summariesOf({ counters, config }: ServerView): SummaryMetric[] {
       summary(`node_${event}_watch_count`, counters.watchersReached[at]!, MEDIAN),
     ),
     // There is no read_per_namespace: finding the namespace would make small reads 5 % slower.
-    ...Array.from(counters.writeSizes.entries(), ([key, series]) => ({
+    ...Array.from(namespaces, ([key, series]) => ({
       ...summary("write_per_namespace", series, MEDIAN),
       labels: { key },
     })),
   ];
+}
+
+function mayAnybodyListRoot(view: ServerView): boolean {
+  const { enforcedAuthSchemes, clientTls } = view.config;
+  const needsCertificate = view.clientAddress() === null && clientTls.clientAuth === "need";
+
+  // Every tree has this child of the root.
+  return enforcedAuthSchemes.length === 0 && !needsCertificate && view.isVisibleToAll("/zookeeper");
 }
 
 /**

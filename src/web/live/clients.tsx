@@ -94,7 +94,8 @@ function ClientTable({ source }: { readonly source: Source }) {
         </tbody>
       </table>
       {clients.length > MAX_CLIENTS && <p>and {clients.length - MAX_CLIENTS} more</p>}
-      {chosen !== null && (
+      {chosen?.details.error != null && <p>{chosen.details.error}.</p>}
+      {chosen?.details.error === null && (
         <>
           <Paths title="Ephemeral znodes" paths={chosen.details.ephemerals} />
           <Paths title="Watches" paths={chosen.details.watched} />

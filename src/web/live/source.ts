@@ -64,7 +64,11 @@ export interface SessionDetails {
   readonly ephemerals: readonly string[];
   /** Paths whose data it watches. */
   readonly watched: readonly string[];
+  /** Why the server does not show these paths; null if it does. */
+  readonly error: string | null;
 }
+
+type PathsBySession = Readonly<Record<string, readonly string[]>>;
 
 /** The server's load at one moment. */
 export interface LoadSample {
@@ -203,12 +207,15 @@ export class Source {
   /** Ephemeral znodes and watches of a session on this server; `sessionId` in decimal. */
   async sessionDetails(sessionId: string): Promise<SessionDetails> {
     const [dump, watches] = await Promise.all([
-      this.#request<{ session_id_to_ephemeral_paths?: Record<string, readonly string[]> }>("dump"),
-      this.#request<{ session_id_to_watched_paths?: Record<string, readonly string[]> }>("watches"),
+      this.#request<{ session_id_to_ephemeral_paths?: PathsBySession; error: string | null }>(
+        "dump",
+      ),
+      this.#request<{ session_id_to_watched_paths?: PathsBySession }>("watches"),
     ]);
     return {
       ephemerals: dump?.session_id_to_ephemeral_paths?.[sessionId] ?? [],
       watched: watches?.session_id_to_watched_paths?.[sessionId] ?? [],
+      error: dump?.error ?? null,
     };
   }
 

@@ -44,6 +44,7 @@ export function sessionJson(session: SessionId): bigint {
 const dump = query({
   names: ["dump"],
   word: "dump",
+  showsPaths: true,
   run: collectDump,
   *text(record) {
     yield "SessionTracker dump:\n";

@@ -12,6 +12,7 @@ const MAX_PATH_CHARACTERS = 1024;
 
 const subtrees = query({
   names: ["subtrees"],
+  showsPaths: true,
   run: (view, args) => {
     const path = args("path") ?? "/";
     if (!view.isVisibleToAll(path)) {

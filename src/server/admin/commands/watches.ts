@@ -33,6 +33,7 @@ const wchs = query({
 const wchc = query({
   names: ["watches", "wchc"],
   word: "wchc",
+  showsPaths: true,
   run: ({ watches }) => watches.dataWatchesBySession(),
   *text(bySession) {
     for (const [session, paths] of bySession) yield* indented(formatSessionId(session), paths);
@@ -51,6 +52,7 @@ function* bySessionJson(
 const wchp = query({
   names: ["watches_by_path", "wchp"],
   word: "wchp",
+  showsPaths: true,
   run: ({ watches }) => watches.dataWatchesByPath(),
   *text(byPath) {
     for (const [path, sessions] of byPath) {
