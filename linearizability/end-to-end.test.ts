@@ -156,6 +156,12 @@ describe("a run of real processes, its leader killed", () => {
     expect(blind.doubts).toEqual([]);
   });
 
+  test("has its verdict in the last line, after what never occurred", () => {
+    const { stdout } = command(original);
+    expect(stdout).toContain("This never occurred in the run");
+    expect(stdout.trimEnd().split("\n").at(-1)).toMatch(/^verdict: valid/);
+  });
+
   test("has a backup that restores exactly what was acknowledged by a given time", async () => {
     const { history, replay } = judge(original);
     const { operations, startedAt } = history;

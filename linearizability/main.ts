@@ -181,10 +181,11 @@ async function judgeRun(
     const traceFiles = run.folder === null || !traces ? [] : traceFilesOf(run.folder, run.manifest);
     const { page, narrative } = await tryWriteReport(judgement, reportFolder, traceFiles);
     for (const line of findingLinesOf(judgement, narrative)) print(line);
+    for (const line of limitsOf(judgement)) print(line);
 
+    // Scripts read the verdict from the last line, so only the result of a program may follow it.
     print(`report: ${page}`);
     print(`verdict: ${describeVerdict(judgement)}`);
-    for (const line of limitsOf(judgement)) print(line);
     for (const line of programResultOf(judgement)) printLast(line);
 
     return outcomeOf(judgement);

@@ -70,7 +70,7 @@ export function findingLinesOf(
   ];
 }
 
-/** At most five lines that follow the verdict "valid", about what the run has not tried. */
+/** At most five lines that precede the verdict "valid", about what the run has not tried. */
 export function limitsOf({ verdict, reach, experience }: Judgement): string[] {
   // Whoever checks a program has chosen its requests, and does not test the servers.
   const rows = describeUnreached(reach);
