@@ -123,3 +123,45 @@ test("deleteAll ends, one way or the other, on a tree that a registration keeps 
   await joinGroup(zk, "/a/group", "member");
   await zk.deleteAll("/a").catch((error) => expect(error.name).toBe("NotEmpty"));
 });
+
+test.for(["zod", "effect"] as const)(
+  "an update does not remove a key that its schema of %s does not know",
+  async (name, t) => {
+    const stored = '{"port":80,"host":"a"}';
+    const zk = (await TestEnsemble.for(t, { tree: { "/config": stored } })).connect();
+
+    const update = zk.update("/config", () => ({ port: 81 }), { as: SCHEMAS[name] });
+    await expect(update).rejects.toThrow("would remove host");
+    expect((await zk.get("/config")).value).toBe(stored);
+  },
+);
+
+test("an update may remove a key that it has seen, but no unknown key inside a list", async (t) => {
+  const zk = (await TestEnsemble.for(t)).connect();
+  const as = z.object({ note: z.string().optional(), servers: z.array(SCHEMAS.zod) });
+  const removeNote = () =>
+    zk.update(
+      "/config",
+      (config) => {
+        delete config!.note;
+        return config!;
+      },
+      { as },
+    );
+
+  await zk.set("/config", '{"note":"a","servers":[{"port":1}]}');
+  expect(await removeNote()).toEqual({ servers: [{ port: 1 }] });
+
+  await zk.set("/config", '{"servers":[{"port":1,"host":"a"}]}');
+  await expect(removeNote()).rejects.toThrow("would remove servers.0.host");
+});
+
+test("data that is not UTF-8 is neither returned nor updated as text", async (t) => {
+  const zk = (await TestEnsemble.for(t)).connect();
+  const latin1 = Buffer.from("café", "latin1");
+  await zk.set("/name", latin1);
+
+  await expect(zk.get("/name")).rejects.toBeInstanceOf(InvalidValue);
+  await expect(zk.update("/name", (name) => `${name}!`)).rejects.toBeInstanceOf(InvalidValue);
+  expect((await zk.get("/name", { as: "bytes" })).value).toEqual(latin1);
+});

@@ -96,6 +96,8 @@ export const FORMAT: ArgumentType = {
     value === "bytes" || value === "text" || value === "json" || "~standard" in Object(value),
 };
 
+const STRICT_UTF8 = new TextDecoder("utf-8", { fatal: true });
+
 /** Whether the data is JSON in this format, with or without a schema. @internal */
 export function isJsonFormat(format: Format | undefined): boolean {
   return format !== undefined && format !== "text" && format !== "bytes";
@@ -129,6 +131,51 @@ export async function decode<F extends Format>(
   throw new InvalidValue(path, result.issues.map(describeIssue).join("; "), result.issues);
 }
 
+/** Like `decode`, for callers that get only the value, and so could not notice replaced bytes. */
+function decodeExactly<F extends Format>(
+  path: string,
+  data: Buffer | null,
+  format?: F,
+): Promise<ValueOf<F>> {
+  try {
+    if (format !== "bytes" && data !== null) STRICT_UTF8.decode(data);
+  } catch (error) {
+    throw new InvalidValue(path, 'the data is not UTF-8, so it needs { as: "bytes" }', error);
+  }
+  return decode(path, data, format);
+}
+
+/** @throws InvalidValue if an update would lose a key because its schema does not know that key */
+function rejectStrippedKeys(path: string, stored: Data | null, seen: unknown, written: Data): void {
+  const keys = strippedKey(JSON.parse(String(stored)), seen, JSON.parse(String(written)));
+  if (keys === null) return;
+
+  const problem =
+    `the update would remove ${keys.join(".")}, which the schema does not know. Add that key to ` +
+    'the schema, or update with { as: "json" }';
+  throw new InvalidValue(path, problem, undefined);
+}
+
+/**
+ * Finds a key of the stored JSON that an update would remove although its function never saw it.
+ * @param seen what the schema has made of `stored`
+ * @returns the keys that lead to it; null if there is none
+ */
+function strippedKey(stored: unknown, seen: unknown, written: unknown): string[] | null {
+  // A schema may turn JSON into a Map or a Set, whose entries are not keys.
+  const hasKeys = (value: unknown): value is Record<string, unknown> =>
+    typeof value === "object" && value !== null && !(value instanceof Map || value instanceof Set);
+  if (!hasKeys(stored) || !hasKeys(seen) || !hasKeys(written)) return null;
+
+  for (const key of Object.keys(stored)) {
+    if (!Object.hasOwn(seen, key) && !Object.hasOwn(written, key)) return [key];
+
+    const below = strippedKey(stored[key], seen[key], written[key]);
+    if (below !== null) return [key, ...below];
+  }
+  return null;
+}
+
 function describeIssue({ message, path = [] }: SchemaIssue): string {
   const keys = path.map((part) => String(typeof part === "object" ? part.key : part));
   return keys.length === 0 ? message : `${keys.join(".")}: ${message}`;
@@ -159,7 +206,7 @@ export async function getValue<F extends Format>(
 ): Promise<NodeValue<ValueOf<F>>> {
   const { as } = options;
   const { data, stat } = await operations.getData(path);
-  const decoded = decode(path, data, as);
+  const decoded = decodeExactly(path, data, as);
 
   // A schema may be asynchronous, so the wait for it must end with the limit.
   const hasSchema = as !== undefined && typeof as !== "string";
@@ -216,10 +263,17 @@ export async function updateValue<F extends Format>(
   const attempt = async () => {
     const node = await operations.getData(path).catch(fallbackOn([NoNode], null));
     const isMissing = node === null || (isJson && !node.data?.length);
-    const before = isMissing ? undefined : await limit.race(decode(path, node.data, as), path);
+    const before = isMissing
+      ? undefined
+      : await limit.race(decodeExactly(path, node.data, as), path);
+
+    // The function may modify its argument, so it is compared with a second reading.
+    const isChecked = !isMissing && typeof as !== "string" && as !== undefined;
+    const seen = isChecked ? await limit.race(decode(path, node.data, as), path) : undefined;
 
     const after = await limit.race(change(before), path);
     const encoded = await limit.race(encode(path, after, as), path);
+    if (isChecked) rejectStrippedKeys(path, node.data, seen, encoded.data);
 
     const write =
       node === null

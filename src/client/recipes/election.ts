@@ -6,7 +6,7 @@
 
 import { oneOf } from "../arguments.ts";
 import type { Loop } from "../async-queue.ts";
-import { fallbackOn, NoNode } from "../errors.ts";
+import { BadArguments, fallbackOn, NoNode } from "../errors.ts";
 import type { Data } from "../operations.ts";
 import { childPath } from "../paths.ts";
 import type { Operations, ZooKeeper } from "../zookeeper.ts";
@@ -39,7 +39,8 @@ export interface CandidateOptions extends RecipeOptions {
   /**
    * The other library that takes part in the election: Curator's LeaderLatch (default) or
    * LeaderSelector, or kazoo's Election. Each of the three overlooks the candidates of the other
-   * two, and would lead at the same time as they do.
+   * two, and would lead at the same time as they do. Without this option, the call rejects with
+   * BadArguments if it finds a candidate of LeaderSelector or kazoo.
    */
   readonly peers?: "LeaderLatch" | "LeaderSelector" | "kazoo";
 }
@@ -64,9 +65,27 @@ export async function lead(
     names: [NODE_NAMES[peers]],
     data: copyRecipeData(path, identity),
     acl,
+    checkNames: (names: readonly string[]) => {
+      if (options.peers === undefined) rejectOtherLibraries(path, names);
+    },
   } as const;
   const lease = await contend(zk, contest, call);
   return Object.assign(lease, { resign: lease.release });
+}
+
+/** @throws BadArguments if one of these candidates would overlook a node with the default name */
+function rejectOtherLibraries(path: string, names: readonly string[]): void {
+  for (const peers of ["LeaderSelector", "kazoo"] as const) {
+    const isTheirs = (name: string): boolean =>
+      name.replace(/\d{10}$/, "").endsWith(NODE_NAMES[peers]);
+    if (!names.some(isTheirs)) continue;
+
+    throw new BadArguments(
+      path,
+      `The election has a candidate of ${peers}, which would lead at the same time as this ` +
+        `client. Pass the option peers: "${peers}"`,
+    );
+  }
 }
 
 /**

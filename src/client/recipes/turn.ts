@@ -26,6 +26,8 @@ export interface QueueRules {
   readonly permits?: number;
   /** Whether to give up instead of waiting. */
   readonly triesOnce?: boolean;
+  /** Is called with each listing of the queue, and throws if the contender must not stay in it. */
+  readonly checkNames?: (names: readonly string[]) => void;
 }
 
 /** The names that this client, Curator and kazoo give to the nodes of contenders. */
@@ -50,7 +52,7 @@ export function isContender(name: string, { ephemeralOwner }: Stat): boolean {
  */
 export async function awaitTurn(
   zk: ZooKeeper,
-  { path, blocks = () => true, permits = 1, triesOnce = false }: QueueRules,
+  { path, blocks = () => true, permits = 1, triesOnce = false, checkNames }: QueueRules,
   prefix: string | null,
   own: readonly string[],
   limit: Limit,
@@ -62,6 +64,7 @@ export async function awaitTurn(
   try {
     for (;;) {
       const { names, places } = await limit.race(queueOf(zk, path), path);
+      checkNames?.(names);
 
       // A stray node of this contender would block the queue, and nobody would ever release it.
       const hasStrays =
