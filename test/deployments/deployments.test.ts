@@ -423,24 +423,17 @@ describe.skipIf(!canRunContainers)("deployments (needs Linux, root)", () => {
       "zookeeper.properties is read-only",
       single("confluent", confluent, `${file("conf/zoo.cfg")}:/etc/kafka/zookeeper.properties:ro`),
     ],
+    ["outside the volume at /bitnami", single("official", {}, "data:/bitnami")],
+    [
+      "outside the volume at /var/lib/zookeeper",
+      single("confluent", confluent, "data:/var/lib/zookeeper"),
+    ],
   ])("the start stops with: %s", async (sentence, spec) => {
     await using deployment = new Deployment(engine);
     await deployment.replace([spec]);
     const [container] = deployment.containers;
     await expect.poll(() => container!.log()).toContain(sentence);
     expect(await container!.exitCode()).toBe(1);
-  });
-
-  test("a server warns of a volume that does not get its data", async () => {
-    await using deployment = new Deployment(engine);
-    await deployment.replace([single("official", {}, "data:/bitnami")]);
-    await expect
-      .poll(() => deployment.containers[0]!.log())
-      .toContain("outside the volume at /bitnami");
-    await deployment.replace([single("confluent", confluent, "data:/var/lib/zookeeper")]);
-    await expect
-      .poll(() => deployment.containers[0]!.log())
-      .toContain("outside the volume at /var/lib/zookeeper");
   });
 
   test("Confluent's start script has default settings", async () => {

@@ -81,7 +81,7 @@ export function prepare(
     setup.myid;
   const warnings = [
     ...checkUnusedVariables(image, variables, { myid, directories }),
-    ...volumeWarnings(readIfThere("/proc/self/mountinfo") ?? "", dataDir, others),
+    ...checkVolumes(dataDir, others),
   ];
 
   // The user is changed before any file is written, so that the server can read them all.
@@ -181,6 +181,16 @@ function checkDataIsNotElsewhere(dataDir: string, image: Image, others: readonly
         `Use the ${elsewhere.name} image with that directory, or move the data.`,
     );
   }
+}
+
+/**
+ * A new server must not keep its data outside the user's volume, because the next container would
+ * start empty. One that has data there already gets warnings, so that the data can be copied.
+ */
+function checkVolumes(dataDir: string, others: readonly Image[]): string[] {
+  const warnings = volumeWarnings(readIfThere("/proc/self/mountinfo") ?? "", dataDir, others);
+  if (warnings.length > 0 && !hasData(dataDir)) throw refusal(warnings.join(" "));
+  return warnings;
 }
 
 /** Writes the JAAS file, unless the operator has put one there. Returns the path to use. */

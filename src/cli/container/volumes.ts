@@ -14,7 +14,7 @@ interface Mount {
 }
 
 /**
- * The original image would start too, so these are only warnings.
+ * A sentence for each such volume.
  *
  * @param mountInfo the content of /proc/self/mountinfo
  * @param others the other variants of the image
