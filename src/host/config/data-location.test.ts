@@ -46,6 +46,15 @@ test.for([
   },
 );
 
+test.each(["ROOT/data # the new disk", '"ROOT/data"'])(
+  "%s is refused if there is data in the bare path",
+  (written) => {
+    const { root, addData, load } = site();
+    addData("data");
+    expect(() => load(`dataDir=${written}`)).toThrow(`there is data in ${root}/data,`);
+  },
+);
+
 test("data in two readings of the path is refused, unless one is a link to the other", () => {
   const two = site();
   two.addData("données");

@@ -4,6 +4,7 @@
  * A path with characters outside ASCII names different directories for different readers of the
  * same zoo.cfg. Zoetrope reads the file as UTF-8. Apache ZooKeeper reads it as Latin-1, and then
  * encodes the path by its locale. So `données` in a UTF-8 file is `donnÃ©es` or `donn??es` there.
+ * Quotes and a trailing comment are a part of the path for both, which its author may not expect.
  */
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import type { ServerConfig } from "../../server/config/config.ts";
@@ -25,18 +26,19 @@ export function checkDataLocation(file: string, config: ServerConfig): string[] 
 
   for (const key of ["dataDir", "dataLogDir"]) {
     const path = lastValueOf(config.text, key);
-    if (path === undefined || path.search(NOT_ASCII) < 0) continue;
+    if (path === undefined) continue;
 
-    const apachePath = lastValueOf(readFileSync(file, "latin1"), key) ?? path;
+    const isAscii = path.search(NOT_ASCII) < 0;
+    const apachePath = isAscii ? path : (lastValueOf(readFileSync(file, "latin1"), key) ?? path);
     const elsewhere = otherReadings(path, apachePath).find(
       (other) => hasData(other) && !isSameDirectory(other, path),
     );
     if (elsewhere !== undefined) {
       throw new StartError(
         "DATA_ELSEWHERE",
-        `${file}: ${key} is ${path}, but there is data in ${elsewhere}, which is the same name ` +
-          "in another encoding. Rename the directory that has your data to a name in ASCII, and " +
-          `set ${key} to that name.`,
+        `${file}: ${key} is ${path}, but there is data in ${elsewhere}, which is another ` +
+          "reading of that line. Give the directory that has your data a name in ASCII, and set " +
+          `${key} to that name, without quotes or a comment.`,
       );
     }
 
@@ -76,6 +78,9 @@ function otherReadings(path: string, apachePath: string): Buffer[] {
     // Earlier versions of Zoetrope, which accepted a Latin-1 file and trimmed Unicode spaces.
     Buffer.from(path.replace(NOT_ASCII, UNDECODABLE)),
     Buffer.from(path.trim()),
+
+    // The same line before somebody added a comment or quotes.
+    Buffer.from(path.replace(/\s+#.*/, "").replace(/^(["'])(.+)\1$/, "$2")),
   ];
 }
 

@@ -78,6 +78,8 @@ test.each([
   DEMAND.replace("-", "–"),
   DEMAND.replace("-D", "-D "),
   DEMAND.replace("-D", "-d"),
+  DEMAND.replace("=", " = "),
+  DEMAND.replace("=", "= "),
   `-Xmx1g${DEMAND}`,
   `-Da=1\u00a0${DEMAND}`,
 ])("a flag that would be lost stops the start: %s", (flags) => {

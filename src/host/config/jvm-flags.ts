@@ -39,6 +39,9 @@ const NAMES_FILE = /^(@|-XX:(Flags|VMOptionsFile)=)/;
  */
 const MALFORMED_SETTING = /(?:^-*d?|(?<!^-)D)((?:zookeeper|java\.security)\.[\w.]+)=/;
 
+/** A setting with a blank inside, as in `-DKEY = VALUE`: the next word is no flag. */
+const SPLIT_SETTING = /^-D((?:zookeeper|java\.security)\.[\w.]+)[^ ]* [^-@]/;
+
 /**
  * Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
  * after each. What the files print goes to standard error. So does the place of each command that
@@ -105,7 +108,7 @@ export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFl
 function flagsIn(variable: string, value: string): string[] {
   const flags = splitAtBlanks(value);
 
-  for (const flag of flags) {
+  for (const [at, flag] of flags.entries()) {
     if (NAMES_FILE.test(flag)) {
       throw refusal(
         `${variable} has ${flag}, but flags are not read from such a file. Move its -D flags ` +
@@ -113,11 +116,12 @@ function flagsIn(variable: string, value: string): string[] {
       );
     }
 
-    const [, key] = MALFORMED_SETTING.exec(flag) ?? [];
+    const withNextWord = flags.slice(at, at + 2).join(" ");
+    const [, key] = MALFORMED_SETTING.exec(flag) ?? SPLIT_SETTING.exec(withNextWord) ?? [];
     if (key !== undefined) {
       throw refusal(
         `${variable} has ${key} in a form that would have no effect. Write -D${key}=VALUE, with ` +
-          "a plain space before it, and without quotes of its own.",
+          "a plain space before it, and no spaces or quotes inside.",
       );
     }
   }

@@ -4,6 +4,7 @@
  * itself. config.ts then checks the settings against each other, and makes a `ServerConfig`.
  */
 
+import { closestName } from "../../common/suggestion.ts";
 import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
@@ -148,7 +149,7 @@ export class ConfigDraft {
           `${placeText(place)}: ${name} is ignored; ` +
             `this setting is read only from ${this.source.name}.`,
         );
-      } else if (/^(zookeeper|znode|jute)\./.test(name)) {
+      } else if (/^(zookeeper|znode|jute)\./.test(name) || isMisspelledPrefix(name)) {
         refuseUnknownProtection(place, name, value);
         this.warnings.push(unknownKeyWarning(place, name, value));
       } else if (!name.startsWith("user.")) {
@@ -206,6 +207,12 @@ export class ConfigDraft {
         `Instead, ${outcome.replacedBy} is used.`,
     );
   }
+}
+
+/** Whether a property begins with a typo of `zookeeper.`. */
+function isMisspelledPrefix(name: string): boolean {
+  const [prefix = ""] = name.split(".");
+  return closestName(prefix, ["zookeeper"]) !== undefined;
 }
 
 function repeatedKeyWarning(place: Place, key: string, earlierLine: number | null): string {

@@ -786,3 +786,13 @@ test.each(["sslQuorum", "quorum.auth.serverRequireSasl"])(
     expect(start(`${key}=true`).warnings).toContainEqual(expect.stringContaining("is ignored"));
   },
 );
+
+test.each(["zookeper", "Zookeeper"])(
+  "a protection with the prefix %s stops the start",
+  (prefix) => {
+    const flags = new Map([[`${prefix}.sessionRequireClientSASLAuth`, "true"]]);
+    expect(() => parseConfig("dataDir=/d", "zoo.cfg", undefined, flags)).toThrow(
+      "seems to set a required protection",
+    );
+  },
+);
