@@ -23,7 +23,7 @@ import { sessionMachine } from "../../spec/session/session.machine.ts";
 import { recoveryMachine } from "../../spec/storage/recovery.machine.ts";
 import { storageMachine } from "../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../spec/suspicion/suspicion.machine.ts";
-import type { Epoch } from "../../spec/vocabulary.ts";
+import { type Epoch, makeZxid } from "../../spec/vocabulary.ts";
 import {
   CLIENT_TIMEOUT_MS,
   ClientHarness,
@@ -124,6 +124,39 @@ function leaderNeverListens({ disk, kind, voters }: PeerVariant): EventObject[] 
     { type: retry },
   ]);
   return [...start, ...tries.flat(), { type: "LEADER_CONNECT_FAILED" }];
+}
+
+/** Roles end as soon as they begin, until the server waits before its next election. */
+function rolesKeepEnding(): EventObject[][] {
+  const elected = { type: "ELECTED", leader: 3 };
+  const connected = { type: "LEADER_CONNECTED" };
+  const lost = { type: "LEADER_LOST", reason: "reset" };
+  const briefRoles = Array.from({ length: 3 }, () => [elected, connected, lost]).flat();
+  const start = [recoveredFrom(USED), ...briefRoles];
+  const waited = { type: "xstate.after.backoff.peer.backingOff" };
+
+  const outvotedLate = [elected, connected, lost, { type: "LEADER_LOST", reason: OUTVOTED }];
+
+  // A role that ends while it receives a tree is followed by a recovery.
+  const losesTree = [
+    elected,
+    connected,
+    { type: "LEADERINFO", epoch: USED.acceptedEpoch },
+    { type: "SNAP", zxid: makeZxid(1, 9) },
+    lost,
+    recoveredFrom(USED),
+  ];
+
+  // The link of the learner that ends a leader's role reports its own end only afterwards.
+  const epoch = USED.acceptedEpoch + 1;
+  const meetsNewerHistory = [
+    { type: "ELECTED", leader: 2 },
+    { type: "LEARNER_JOINED", from: 1, voter: true, acceptedEpoch: 0 },
+    { type: "ACCEPTED_EPOCH_WRITTEN", epoch },
+    { type: "EPOCH_ACKED", from: 1, voter: true, currentEpoch: epoch, lastZxid: 0 },
+  ];
+
+  return [outvotedLate, losesTree, meetsNewerHistory].map((role) => [...start, ...role, waited]);
 }
 
 /** The last election is still watched while an observer waits for its next one. */
@@ -510,6 +543,15 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         }),
         alphabet: () => [],
         seeds: [OUTVOTED_WHILE_LOOKING],
+      },
+      {
+        ...peerSetting("a voter whose roles keep ending", 8, {
+          ...three,
+          self: 2,
+          kind: "participant",
+        }),
+        alphabet: () => [],
+        seeds: rolesKeepEnding(),
       },
       peerSetting("the only voter", 80, onlyVoter),
       peerSetting("the only voter, with reconfigEnabled", 80, {

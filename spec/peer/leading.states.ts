@@ -43,7 +43,7 @@ export const leading = peerSetup.createStateConfig({
     QUORUM_LOST: toSettling,
     OUTVOTED: toSettling,
     DISK_UNUSABLE: toSettling,
-    LISTEN_FAILED: toSettling,
+    LISTEN_FAILED: { target: toSettling, actions: assign({ cannotListen: true }) },
 
     // The promise of a learner that has left remains valid, because it is on its disk.
     LEARNER_LEFT: {},

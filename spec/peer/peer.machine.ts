@@ -10,7 +10,8 @@
  *
  * Difference from Apache ZooKeeper: after a role has ended, the server waits until all disk writes
  * are complete (`settling`) and votes with exactly what its log contains, so that memory and disk
- * never differ in a vote (ZOOKEEPER-2845, -4712, -5094).
+ * never differ in a vote (ZOOKEEPER-2845, -4712, -5094). If its roles keep ending as soon as they
+ * begin, it also waits a moment before each election (`backingOff`).
  *
  * Sources: "Zab: High-performance broadcast for primary-backup systems" (DSN 2011);
  * QuorumPeer.java. Diagram: docs/charts/peer.svg.
@@ -22,7 +23,14 @@ import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
-import { forgetRole, initialContext, type PeerEvent, peerSetup, reportedZxid } from "./setup.ts";
+import {
+  briefRolesAfter,
+  forgetRole,
+  initialContext,
+  type PeerEvent,
+  peerSetup,
+  reportedZxid,
+} from "./setup.ts";
 
 /** Copies into the context what recovery has found on disk. */
 const takeRecovered = peerSetup.assign(({ event }) => {
@@ -30,6 +38,15 @@ const takeRecovered = peerSetup.assign(({ event }) => {
 
   const { lastZxid, acceptedEpoch, currentEpoch, damaged = false } = event;
   return { lastZxid, acceptedEpoch, currentEpoch, damaged, treeInDoubt: false };
+});
+
+/** Copies into the context where the log ends after a role. */
+const takeSettled = peerSetup.assign(({ event }) =>
+  event.type === "SETTLED" ? { lastZxid: event.lastZxid } : {},
+);
+
+const countBriefRoles = peerSetup.assign({
+  briefRoles: ({ context, event }) => briefRolesAfter(context, event),
 });
 
 const rootState = peerSetup.createStateConfig({
@@ -50,6 +67,7 @@ const rootState = peerSetup.createStateConfig({
       on: {
         RECOVERED: [
           { guard: "isStandalone", target: "standalone", actions: takeRecovered },
+          { guard: "mustBackOff", target: "backingOff", actions: takeRecovered },
           { target: "looking", actions: takeRecovered },
         ],
         STANDALONE_REFUSED: {
@@ -164,8 +182,14 @@ const rootState = peerSetup.createStateConfig({
             target: "recovering",
             description:
               "Synchronization was interrupted, or the tree is wrong, so the disk is read again.",
+            actions: countBriefRoles,
           },
-          { target: "looking", actions: assign({ lastZxid: ({ event }) => event.lastZxid }) },
+          {
+            guard: "mustBackOff",
+            target: "backingOff",
+            actions: [takeSettled, countBriefRoles],
+          },
+          { target: "looking", actions: [takeSettled, countBriefRoles] },
         ],
         // The disk and the closing links still report on the ended role. Writes that complete now
         // change what is on disk, so the context records them.
@@ -184,6 +208,20 @@ const rootState = peerSetup.createStateConfig({
         LEADER_LOST: {},
         LEARNER_LEFT: {},
         QUORUM_LOST: {},
+      },
+    },
+
+    // An election takes a millisecond if the others have a leader. A cause that ends every role,
+    // such as a wrong address, would otherwise keep this server and its peers busy with elections.
+    backingOff: {
+      description:
+        "Several roles in a row have ended as soon as they began, or the quorum port is in use. " +
+        "Waiting before the next election.",
+      after: { backoff: "looking" },
+      on: {
+        // The connections of the ended role may still report events.
+        LEADER_LOST: {},
+        LEARNER_LEFT: {},
       },
     },
 

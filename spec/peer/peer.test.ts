@@ -203,7 +203,7 @@ test.each<[string, readonly PeerEvent[], boolean]>([
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch },
     ...steps,
     { type: "LEADER_LOST", reason: "a test" },
-    { type: "SETTLED", lastZxid: 0 as Zxid },
+    { type: "SETTLED", lastZxid: 0 as Zxid, sinceElectionMs: 0 },
   );
 
   expect(JSON.stringify(state)).toContain(readsAgain ? "recovering" : "looking");
@@ -235,7 +235,7 @@ test("a server that has lost its history reports none until it has acknowledged 
     { type: "SNAPSHOT_RECEIVED", zxid: snapshotAt },
     { type: "SNAPSHOT_TAKEN", zxid: snapshotAt },
     { type: "LEADER_LOST", reason: "a test" },
-    { type: "SETTLED", lastZxid: snapshotAt },
+    { type: "SETTLED", lastZxid: snapshotAt, sinceElectionMs: 0 },
     { type: "ELECTED", leader: 2 as ServerId },
     { type: "LEADER_CONNECTED" },
     { type: "LEADERINFO", epoch: 2 as Epoch },
@@ -246,7 +246,7 @@ test("a server that has lost its history reports none until it has acknowledged 
     { type: "HISTORY_LOGGED" },
     { type: "CURRENT_EPOCH_WRITTEN", epoch: 2 as Epoch },
     { type: "LEADER_LOST", reason: "a test" },
-    { type: "SETTLED", lastZxid: snapshotAt },
+    { type: "SETTLED", lastZxid: snapshotAt, sinceElectionMs: 0 },
   ];
 
   for (const event of events) {
@@ -301,7 +301,7 @@ test("messages of followers to an earlier epoch of this leader do not count in t
 
   const again: readonly PeerEvent[] = [
     { type: "QUORUM_LOST" },
-    { type: "SETTLED", lastZxid: 0 as Zxid },
+    { type: "SETTLED", lastZxid: 0 as Zxid, sinceElectionMs: 0 },
   ];
 
   const after = (...events: readonly PeerEvent[]): unknown =>
@@ -353,6 +353,6 @@ test("every leader gets the same number of connection attempts", () => {
 
   hear(recovered(0));
   expect(tries()).toBe(MAX_CONNECT_ATTEMPTS + 1);
-  hear({ type: "SETTLED", lastZxid: 0 as Zxid });
+  hear({ type: "SETTLED", lastZxid: 0 as Zxid, sinceElectionMs: 0 });
   expect(tries()).toBe(MAX_CONNECT_ATTEMPTS + 1);
 });

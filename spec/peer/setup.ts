@@ -62,8 +62,14 @@ export interface PeerContext extends PeerInput {
    */
   readonly damaged: boolean;
 
+  /** How many roles in a row have ended within `BRIEF_ROLE_MS` of the start of their election. */
+  readonly briefRoles: number;
+
   /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
+
+  /** At a leader: whether its role has ended because it could not open its quorum port. */
+  readonly cannotListen: boolean;
 
   /** At a leader: the voters that have reported their acceptedEpoch (FOLLOWERINFO). */
   readonly joined: readonly ServerId[];
@@ -108,8 +114,11 @@ export type PeerEvent =
    * tree.
    */
   | { readonly type: "HISTORY_LOGGED" }
-  /** All pending writes are complete. `lastZxid`: the last zxid in the log. */
-  | { readonly type: "SETTLED"; readonly lastZxid: Zxid }
+  /**
+   * All pending writes are complete. `lastZxid`: the last zxid in the log. `sinceElectionMs`: the
+   * time since this server began its last election.
+   */
+  | { readonly type: "SETTLED"; readonly lastZxid: Zxid; readonly sinceElectionMs: number }
   /** The log is durable up to this txn. */
   | { readonly type: "LOG_APPENDED"; readonly upTo: Zxid }
   /** The set of voters has changed. */
@@ -261,6 +270,34 @@ export type PeerEffect =
 export const MAX_CONNECT_ATTEMPTS = 28;
 const MAX_CONNECT_RETRY_MS = 20;
 
+/**
+ * A role is *brief* if it ends this soon after its election began. Whether it has served does not
+ * matter, because a leader can also drop a learner right after each synchronization.
+ */
+const BRIEF_ROLE_MS = 1000;
+
+/**
+ * The wait before the next election, by the number of brief roles in a row. An ordinary failover
+ * does not wait, although its first elections may name a server that has just died or is outvoted.
+ * The longest wait is short, because the other servers may need this one's vote at any time.
+ */
+const BACKOFF_MS = [0, 0, 0, 0, 25, 50, 100, 200, 400] as const;
+
+/**
+ * A leader that cannot open its port would win the next election too. So it stays out for long
+ * enough that its followers give it up and elect another one.
+ */
+const BACKOFF_WITHOUT_PORT_MS = 4000;
+
+/** The number of brief roles in a row, including the role that has just settled. */
+export function briefRolesAfter(context: PeerContext, event: PeerEvent): number {
+  if (event.type !== "SETTLED") return context.briefRoles;
+
+  // A role that has waited for initLimit has not ended early, however short that limit is.
+  const isBrief = event.sinceElectionMs < Math.min(BRIEF_ROLE_MS, context.initLimitMs);
+  return isBrief ? Math.min(context.briefRoles + 1, BACKOFF_MS.length - 1) : 0;
+}
+
 /** Adds a server to a list, unless the list has it already. */
 export function withServer(ids: readonly ServerId[], id: ServerId): readonly ServerId[] {
   return ids.includes(id) ? ids : [...ids, id];
@@ -360,6 +397,8 @@ export const peerSetup = setup({
     isStandalone: ({ context }) => context.standalone,
     filesAreDamaged: ({ context }) => context.damaged,
     treeMayDifferFromDisk: ({ context }) => context.treeInDoubt,
+    mustBackOff: ({ context, event }) =>
+      context.cannotListen || BACKOFF_MS[briefRolesAfter(context, event)]! > 0,
     electedSelf: ({ context, event }) => event.type === "ELECTED" && event.leader === context.self,
     /**
      * A server that a reconfig has made an observer still follows a leader that has not heard of
@@ -413,6 +452,8 @@ export const peerSetup = setup({
   },
   delays: {
     initLimit: ({ context }) => context.initLimitMs,
+    backoff: ({ context }) =>
+      context.cannotListen ? BACKOFF_WITHOUT_PORT_MS : BACKOFF_MS[context.briefRoles]!,
     connectRetry: ({ context }) =>
       Math.min(MAX_CONNECT_RETRY_MS, 2 ** (context.connectAttempts - 1)),
   },
@@ -428,17 +469,20 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   newEpoch: 0 as Epoch,
   treeInDoubt: false,
   damaged: false,
+  briefRoles: 0,
   connectAttempts: 0,
+  cannotListen: false,
   joined: [],
   epochAcked: [],
   synced: [],
 });
 
-/** After a role, the server keeps only the values that are on its disk. */
+/** After a role, the server keeps only the values that are on its disk, and `briefRoles`. */
 export const forgetRole = peerSetup.assign({
   leader: null,
   newEpoch: 0 as Epoch,
   connectAttempts: 0,
+  cannotListen: false,
   joined: [],
   epochAcked: [],
   synced: [],

@@ -195,8 +195,11 @@ export class LeadershipTransfer {
       };
     },
 
-    // After stepping down, this server waits for its disk ("settling") before it votes.
-    ELECTION_BEGUN: () => !this.#options.member.peer.matches("settling"),
+    // After stepping down, this server waits for its disk, and may back off, before it votes.
+    ELECTION_BEGUN: () => {
+      const { peer } = this.#options.member;
+      return !peer.matches("settling") && !peer.matches("backingOff");
+    },
 
     // While the requests are paused, the established leader is still this server.
     LEADER_FOUND: () => {

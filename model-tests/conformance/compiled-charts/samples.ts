@@ -134,7 +134,7 @@ const peer = samples(
     LOG_TRUNCATED: record({ lastZxid: zxid, currentEpoch: epoch }),
     SNAPSHOT_RECEIVED: record({ zxid }),
     SNAPSHOT_TAKEN: record({ zxid }),
-    SETTLED: record({ lastZxid: zxid }),
+    SETTLED: record({ lastZxid: zxid, sinceElectionMs: pick(0, 0, 0, 0, 0, 5000) }),
     LOG_APPENDED: record({ upTo: zxid }),
     ELECTED: record({ leader: server }),
     LEADER_LOST: record({ reason }),

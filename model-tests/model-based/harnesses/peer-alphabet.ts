@@ -93,7 +93,7 @@ function payloads(
     case "SNAP":
       return withRefusals({ type, zxid: snapshotOf(context) } as EventObject, context, variant);
     case "SETTLED":
-      return [{ type, lastZxid } as EventObject];
+      return [{ type, lastZxid, sinceElectionMs: 0 } as EventObject];
     case "LOG_APPENDED":
       return [{ type, upTo: lastZxid } as EventObject];
 

@@ -420,6 +420,7 @@ export class Peer implements ReconfigurablePeer {
     chart.send({
       type: "SETTLED",
       lastZxid: Math.max(lastLogged, services.state.lastProcessed) as Zxid,
+      sinceElectionMs: Math.floor(services.nowMs() - this.#electionStartedMs),
     });
   }
 

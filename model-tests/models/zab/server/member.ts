@@ -284,6 +284,8 @@ export class Member {
       history: null,
       limits: {
         tickTimeMs: 0,
+        // With this limit no role is brief, so no server backs off. That would only be a delay, and
+        // the search tries all delays anyway.
         initLimitMs: 0,
         syncLimitMs: 0,
         maxPacketBytes: 0,
