@@ -165,10 +165,11 @@ export class Endings {
     const leader = servers.find((server) => server.healthy && cluster.role(server) === "leading");
     if (leader === undefined || oracle.config.suspectAfterMs > 0) return;
 
+    // Each attempt to join takes only a moment, so the server is mostly between two roles.
     const epoch = leader.process.server!.member.peer.context.newEpoch;
-    const leftOut = servers.find(({ process }) => {
-      const peer = process.server?.member.peer.context;
-      return peer?.leader === leader.id && peer.acceptedEpoch > epoch;
+    const leftOut = servers.find(({ process, lastLeader }) => {
+      const acceptedEpoch = process.server?.member.peer.context.acceptedEpoch ?? 0;
+      return lastLeader === leader.id && acceptedEpoch > epoch;
     });
     if (leftOut === undefined) return;
 

@@ -252,17 +252,20 @@ function holdTraffic(
   direction: "outgoing" | "incoming",
   links = chooseLinks(context),
 ): Heal[] {
-  return links.map(({ from, kind, forth, back }) => {
-    // The learner is the server that has opened a quorum link.
-    if (kind === "quorum") {
-      context.cluster.oracle.tolerance.record(from, "held link", context.holdMs);
-    }
-
+  return links.map(({ from, to, kind, forth, back }) => {
     const isOpenedByServer = from === context.server.id;
     const wires = isOpenedByServer
       ? { outgoing: forth, incoming: back }
       : { outgoing: back, incoming: forth };
-    return wires[direction].disturb({ hold: true });
+    const release = wires[direction].disturb({ hold: true });
+    if (kind !== "quorum") return release;
+
+    // The learner is the server that has opened a quorum link.
+    const reportRelease = context.cluster.oracle.holdsLink(from, to);
+    return () => {
+      release();
+      reportRelease();
+    };
   });
 }
 
@@ -337,8 +340,9 @@ async function commitEverywhere(context: OperationContext): Promise<boolean> {
   const { cluster } = context;
   if (!(await cluster.untilOrTimeout(() => cluster.isWhole, WITHIN_MS))) return false;
 
+  // The latest proposal may be one of a deposed leader, with a lower zxid than the committed txns.
   const { ledger } = cluster.oracle;
-  const before = ledger.latest.zxid;
+  const before = Math.max(ledger.latest.zxid, ledger.committed.zxid);
   return writeUntil(context, () => {
     const { zxid, txn } = ledger.committed;
     return zxid > before && txn?.type === OpCode.setData && cluster.isCaughtUp && cluster.isWhole;

@@ -358,9 +358,11 @@ export class SimulatedCluster implements Testbed {
     server.database.sliceBytes = this.#options.sliceBytes ?? server.database.sliceBytes;
 
     recorder.server({ server: machine.id, state: "started" });
+    machine.lastLeader = null;
     let before = "";
     server.trace.watchers.add((chart, state) => {
       if (chart !== "peer" || state === before) return;
+      machine.lastLeader = server.member.peer.context.leader ?? machine.lastLeader;
       this.#recordRole(machine, server, before, state);
       before = state;
     });

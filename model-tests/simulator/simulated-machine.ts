@@ -74,6 +74,9 @@ export class SimulatedMachine implements Machine {
   heldDown = false;
   mayExitBecause: string | null = null;
 
+  /** The leader that its process has elected last, even if that role has ended. */
+  lastLeader: number | null = null;
+
   /** Its trace cannot be checked after its files or its election were changed from outside. */
   isTraceable = true;
 

@@ -55,6 +55,12 @@ const aftermathMsOf = ({ suspectAfterMs }: ServerConfig) => Math.max(1200, 2.4 *
 const UNREADABLE =
   /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
 
+/** A server that does not back off begins hundreds. */
+const MAX_ELECTIONS_PER_SECOND = 15;
+
+/** The bytes of a link that was held back arrive within this time after its release. */
+const RELEASE_MS = 100;
+
 /** A committed log of up to this many txns is read at each txn. */
 const SHORT_COMMITTED_LOG = 2;
 
@@ -159,6 +165,9 @@ export class Oracle implements Facts {
   /** The txns that a leader with a wrong tree has made. They carry the digests of that tree. */
   readonly #wrongDigests = new Set<number>();
 
+  /** The quorum links that were held back. `untilMs` is infinite while they still are. */
+  readonly #heldLinks: { learner: number; leader: number; untilMs: number }[] = [];
+
   #aftermathMs = 0;
   #isStopped = false;
 
@@ -205,6 +214,16 @@ export class Oracle implements Facts {
     return this.#wrongTrees.has(id);
   }
 
+  /** To be called when a quorum link is held back. Call the result when the link is released. */
+  holdsLink(learner: number, leader: number): () => void {
+    const held = { learner, leader, untilMs: Number.POSITIVE_INFINITY };
+    this.#heldLinks.push(held);
+
+    return () => {
+      held.untilMs = Math.min(held.untilMs, this.clock.nowMs + RELEASE_MS);
+    };
+  }
+
   session(id: SessionId): Session {
     if (!this.#sessions.has(id)) this.#sessions.set(id, new Session(id));
     return this.#sessions.get(id)!;
@@ -242,6 +261,7 @@ export class Oracle implements Facts {
   started(id: number, server: Server, disk: FakeDisk): void {
     if (this.#isStopped) return;
     if (!this.config.standalone) this.refinement.watch(server, disk);
+    this.#watchElectionRate(id, server);
     if (!this.hasReferenceTree) return;
 
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
@@ -388,6 +408,14 @@ export class Oracle implements Facts {
       this.files.get(id)?.scrubbed(code === "SCRUB_REPAIRED" ? null : String(data!["file"]));
     }
 
+    // Only the link to the leader that the message names can explain a stalled synchronization.
+    const isLinkHeld = () =>
+      this.#heldLinks.some(
+        ({ learner, leader, untilMs }) =>
+          learner === id && leader === data?.["leader"] && this.clock.nowMs <= untilMs,
+      );
+    if (code === "SYNC_STALLED" && isLinkHeld()) this.tolerance.record(id, "held link");
+
     // The first election has an aftermath too: until the next heartbeat, an observer knows only the
     // heartbeats from before that election.
     const isSettled =
@@ -521,6 +549,27 @@ export class Oracle implements Facts {
         () => `s${id} has other bytes in its memory of ${hex(zxid)}`,
       );
     }
+  }
+
+  /** Counts the elections that a process has begun within the last second. */
+  #watchElectionRate(id: number, { trace }: Server): void {
+    let begunMs: readonly number[] = [];
+    let wasLooking = false;
+
+    trace.watchers.add((chart, state) => {
+      if (chart !== "peer") return;
+      const hasBegun = !wasLooking && state.startsWith("looking");
+      wasLooking = state.startsWith("looking");
+      if (!hasBegun) return;
+
+      const { nowMs } = this.clock;
+      begunMs = [...begunMs.filter((atMs) => atMs > nowMs - 1000), nowMs];
+      this.verdict.require(
+        "NoElectionStorm",
+        begunMs.length <= MAX_ELECTIONS_PER_SECOND,
+        () => `s${id} has begun ${begunMs.length} within ${Math.ceil(nowMs - begunMs[0]!)} ms`,
+      );
+    });
   }
 
   /**

@@ -62,6 +62,7 @@ export const RULES = {
   StopFailsNoRequest:
     "Without other faults, a server that is stopped answers all requests that it has received.",
   Calm: "Without faults, no voter stops serving.",
+  NoElectionStorm: "Whatever ends its roles, a server begins only a few elections per second.",
   LeaderlessServerLetsGo:
     "A voter that knows that it has no leader keeps its clients for a second at most.",
   Progress: "A quorum that works takes writes, and after the faults all servers serve.",

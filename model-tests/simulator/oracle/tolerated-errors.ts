@@ -63,8 +63,9 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   { code: "FOREIGN_SERVER", cause: "wrong address", afterMs: 0 },
   { code: "rejected packet", cause: "wrong address", afterMs: 0 },
 
-  // To a learner, a quorum link whose bytes wait looks like one that drops large packets.
-  { code: "SYNC_STALLED", cause: "held link", afterMs: 100 },
+  // TCP delivers nothing after a lost packet, so a learner cannot tell a link to its leader whose
+  // bytes are held back from one that drops large packets. Its report is true in both cases.
+  { code: "SYNC_STALLED", cause: "held link", afterMs: 0 },
 
   // Digests do not tell who is wrong, so any server may report them. The logs keep the digests of a
   // leader whose tree was wrong, and may be sent or replayed at any later time.
