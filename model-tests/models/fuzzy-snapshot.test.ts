@@ -6,6 +6,7 @@
 import fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { digestOf, dumpDatabase, performAll, steps } from "../../harness/fixtures/tree-fixtures.ts";
+import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { TreeLoader, TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
@@ -28,15 +29,28 @@ const cuts = fc.record({
     size: "max",
   }),
 });
+
 /**
- * closeSession lists the nodes that it deletes. Without a list, as written by old servers, a parent
- * in the snapshot keeps an old pzxid if the deleted child is missing in the snapshot
- * (ZOOKEEPER-3145).
+ * closeSession lists the nodes that it deletes. Java's snapshots need that: without the list, a
+ * parent keeps an old pzxid if the deleted child is missing in the snapshot (ZOOKEEPER-3145).
  */
 const listedSteps = fc.oneof(
   steps(70, { listed: true }),
   steps(40, { listed: true, fewPaths: true }),
 );
+
+/** A closeSession may have no list, or one that was cut because it was too long for a txn. */
+const txnsWithAnyList = fc
+  .tuple(fc.oneof(steps(70), steps(40, { fewPaths: true })), fc.nat({ max: 3 }))
+  .map(([all, maxPaths]) => performAll(all).txns.map((txn) => withShortList(txn, maxPaths)));
+
+function withShortList(txn: Txn, maxPaths: number): Txn {
+  const { body } = txn;
+  if (body.type !== OpCode.closeSession || body.paths === null) return txn;
+  return { ...txn, body: { ...body, paths: body.paths.slice(0, maxPaths) } };
+}
+
+const txnsWithWholeLists = listedSteps.map((all) => performAll(all).txns);
 
 /** Sizes in bytes of the chunks passed to the loader, used in turn. */
 const chunkSizes = fc.array(fc.integer({ min: 1, max: 90 }), { minLength: 1, maxLength: 8 });
@@ -75,6 +89,11 @@ function run(txns: readonly Txn[], { start, slices }: Cuts, begin: (database: Da
 
 type Slicer = (nodes: number) => Buffer | null;
 
+function ourSnapshot(database: Database): Slicer {
+  const snapshotter = new TreeSnapshotter(database);
+  return (nodes) => snapshotter.next(nodes);
+}
+
 function load(body: Buffer, sizes: readonly number[]) {
   const database = newDatabase();
   const loader = new TreeLoader(database);
@@ -105,10 +124,13 @@ function expectSame(actual: Database, expected: Database): void {
   expect(actual.lastProcessedZxid).toBe(expected.lastProcessedZxid);
 }
 
-function checkEveryCut(begin: (database: Database) => Slicer, mayMissAcls: boolean): void {
+function checkEveryCut(
+  begin: (database: Database) => Slicer,
+  histories: fc.Arbitrary<readonly Txn[]>,
+  { mayMissAcls = false } = {},
+): void {
   fc.assert(
-    fc.property(listedSteps, cuts, chunkSizes, (all, cut, sizes) => {
-      const { txns } = performAll(all);
+    fc.property(histories, cuts, chunkSizes, (txns, cut, sizes) => {
       const { database, body, zxid, atEnd } = run(txns, cut, begin);
 
       const { loaded, missingAcls } = load(body, sizes);
@@ -132,14 +154,15 @@ function checkEveryCut(begin: (database: Database) => Slicer, mayMissAcls: boole
 
 describe("a fuzzy snapshot and the txns after its zxid", () => {
   test("give the same tree as all txns, wherever the slices were divided", () => {
-    checkEveryCut((database) => {
-      const snapshotter = new TreeSnapshotter(database);
-      return (nodes) => snapshotter.next(nodes);
-    }, false);
+    checkEveryCut(ourSnapshot, txnsWithWholeLists);
+  });
+
+  test("do so too if a closeSession does not list all its nodes", () => {
+    checkEveryCut(ourSnapshot, txnsWithAnyList);
   });
 
   test("do so too if Java took the snapshot, whose nodes can be newer than its ACLs and sessions", () => {
-    checkEveryCut(javaSnapshot, true);
+    checkEveryCut(javaSnapshot, txnsWithWholeLists, { mayMissAcls: true });
   });
 
   test("without concurrent txns, the snapshot alone is the tree", () => {

@@ -468,6 +468,11 @@ export class Database {
       }
     }
 
+    if (this.ownsEphemerals(sessionId)) {
+      const isOwned = (node: Znode): boolean => this.tree.ephemeralOwner(node) === sessionId;
+      for (const cursor of this.store.cursors) cursor.removingUnnamed?.(isOwned);
+    }
+
     for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
       reportProgress();
 

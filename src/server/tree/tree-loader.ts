@@ -457,8 +457,8 @@ export class TreeLoader {
     while (slash > start && path[slash] !== SLASH) slash--;
     if (path[start] !== SLASH || slash === end - 1) throw this.#error("BAD_PATH", { pathEnd });
 
-    // All known servers write a node's descendants right after it, so the parent is the previous
-    // node or one of its ancestors. Only another order needs the index.
+    // A node's descendants nearly always come right after it, so the parent is the previous node or
+    // one of its ancestors. Only another order needs the index.
     let parent = store.findInAncestors(this.#previous, path, start, slash);
     if (parent === NO_NODE) {
       this.#indexNodes();

@@ -75,6 +75,30 @@ describe("while the tree changes", () => {
     expect(loaded.tree.acl(loaded.tree.get("/a")!)).toEqual(LOCKED("one:"));
   });
 
+  test.for([1, 2, 3, 4, 5, 6, 7, 8])(
+    "a closeSession without a list after %i nodes gives each parent its pzxid in the replay",
+    (written) => {
+      const { database, txns } = fresh();
+      for (const parent of ["", "/a", "/a/b"]) {
+        if (parent !== "") database.apply(txns.create(parent));
+        database.apply(txns.create(`${parent}/first`, "", { ephemeral: true }));
+        database.apply(txns.create(`${parent}/kept`));
+      }
+
+      const snapshotter = new TreeSnapshotter(database);
+      const parts = [snapshotter.next(1)!, snapshotter.next(written)!];
+      const close = txns.of({ type: OpCode.closeSession, paths: [] });
+      database.apply(close);
+
+      const { database: loaded } = load(finish(snapshotter, parts));
+      loaded.apply(close);
+      for (const parent of ["/", "/a", "/a/b"]) {
+        expect(loaded.tree.pzxid(loaded.tree.get(parent)!), parent).toBe(close.zxid);
+      }
+      expect(loaded.digest).toEqual(database.digest);
+    },
+  );
+
   test("later sessions are omitted", () => {
     const { database, txns } = fresh();
     const snapshotter = new TreeSnapshotter(database);

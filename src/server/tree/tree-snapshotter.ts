@@ -4,7 +4,7 @@
  *
  *     int count, then for each session:  long id, int timeout
  *     int count, then for each ACL:      long key, int count, count * (int perms, scheme, id)
- *     for each node, depth first:        path, data, long key of its ACL, stat (60 bytes)
+ *     for each node, parents first:      path, data, long key of its ACL, stat (60 bytes)
  *     end marker:                        the path "/" (the root's own path is written as "")
  *
  * The nodes are written in slices, and txns are applied between the slices. So the snapshot is
@@ -13,6 +13,7 @@
  */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
+import { reportProgress } from "../../common/progress.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { formatLineage } from "../../common/protocol/lineage-text.ts";
 import { threshold } from "../../common/threshold.ts";
@@ -186,6 +187,30 @@ export class TreeSnapshotter implements TreeCursor {
     if (node === this.#next) this.#next = this.#store.nextAfterSubtree(node);
   }
 
+  /**
+   * Called before a closeSession removes nodes that it does not list. A replay finds such nodes
+   * only in the snapshot. If a parent is written and its removed children are not, the replay would
+   * leave the parent's pzxid as it was. So one of these children is written now, out of turn.
+   */
+  removingUnnamed(isRemoved: (node: Znode) => boolean): void {
+    const store = this.#store;
+
+    // Only the ancestors of the next node are written and still have children to come.
+    let firstUnwritten = this.#next;
+    for (let node = this.#next; node !== NO_NODE && node !== ROOT; ) {
+      for (let child = firstUnwritten; child !== NO_NODE; child = store.nextSibling(child)) {
+        reportProgress();
+        if (!isRemoved(child) || this.#isCreatedSinceStart(child)) continue;
+
+        this.#writeNode(child);
+        break;
+      }
+
+      node = store.parent(node);
+      firstUnwritten = store.nextSibling(node);
+    }
+  }
+
   /** Called before a node's ACL is replaced. The snapshot keeps writing the old key. */
   replacingAcl(node: Znode, oldKey: number): void {
     if (!this.#aclAtStart.has(node)) this.#aclAtStart.set(node, oldKey);
@@ -201,7 +226,7 @@ export class TreeSnapshotter implements TreeCursor {
     const node = this.#next;
 
     // Nodes created since the start are skipped, with everything below them: replay creates them.
-    if (this.#store.snapshotsStartedBefore(node) >= this.#serial) {
+    if (this.#isCreatedSinceStart(node)) {
       this.#next = this.#store.nextAfterSubtree(node);
       return;
     }
@@ -209,6 +234,10 @@ export class TreeSnapshotter implements TreeCursor {
     this.#writeNode(node);
     const child = this.#store.firstChild(node);
     this.#next = child === NO_NODE ? this.#store.nextAfterSubtree(node) : child;
+  }
+
+  #isCreatedSinceStart(node: Znode): boolean {
+    return this.#store.snapshotsStartedBefore(node) >= this.#serial;
   }
 
   #writeNode(node: Znode): void {

@@ -515,8 +515,8 @@ const LENGTH_BYTES = 4;
 /**
  * The paths listed in a closeSession txn. The servers that apply it delete these and all other
  * nodes of the session, so a shorter list has the same result. The list is needed when a log is
- * replayed over a fuzzy snapshot in which some nodes are already missing: the parent's pzxid must
- * still be updated (ZOOKEEPER-3145), for which one child per parent is sufficient.
+ * replayed over one of Apache's fuzzy snapshots, in which some nodes are already missing: the
+ * parent's pzxid must still be updated (ZOOKEEPER-3145), for which one child per parent is enough.
  *
  * Returns all paths if they fit into `maxBytes`; otherwise one child of each parent, then others
  * while there is room. `pending`: nodes that are not in the tree yet.

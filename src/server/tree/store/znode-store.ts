@@ -67,6 +67,9 @@ export interface TreeCursor {
   /** The node's ACL, whose key is `oldKey`, is about to be replaced. */
   replacingAcl(node: Znode, oldKey: number): void;
 
+  /** These leaves are about to be removed by a txn that does not name them. */
+  removingUnnamed?(isRemoved: (node: Znode) => boolean): void;
+
   /** The whole tree is about to be replaced. */
   abandon(): void;
 }
