@@ -49,7 +49,7 @@ export async function startAfresh(directory: DataDirectory, prefix: string): Pro
   // If the command is interrupted, the server does not start with the remaining files.
   await revokeVote(directory);
   await runJob(setAside(disk, files, prefix));
-  await runJob(remove(disk, "log", COMMIT_MARK_FILE));
+  for (const area of ["log", "snap"] as const) await runJob(remove(disk, area, COMMIT_MARK_FILE));
   await runJob(new EpochFiles(disk).store("currentEpoch", 0 as Epoch));
 }
 

@@ -20,9 +20,13 @@ export interface ListedFile {
   readonly size: number;
   /**
    * When the file was created, in ms since 1970. A copy has the time at which it was made. Missing
-   * or 0 if the file system does not tell.
+   * or 0 if the system does not tell.
    */
   readonly createdMs?: number;
+  /** When its content was last changed (mtime). A copy may keep the time of its original. */
+  readonly modifiedMs?: number;
+  /** When its content, owner, permissions or links were last changed (ctime). No copy keeps it. */
+  readonly changedMs?: number;
 }
 
 /**

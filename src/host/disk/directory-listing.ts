@@ -3,7 +3,7 @@
  * existed, so whatever the listing does not understand is an error.
  */
 import { readdir, readlink, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import type { ListedFile } from "../../common/io/disk-io.ts";
 import { hasTooHighZxid, isEssential } from "../../server/persistence/file-names.ts";
 
@@ -14,6 +14,7 @@ import { hasTooHighZxid, isEssential } from "../../server/persistence/file-names
  */
 export async function listFiles(directory: string): Promise<ListedFile[]> {
   const files: ListedFile[] = [];
+  const hasBirthTimes = await tellsBirthTimes(directory);
 
   for (const name of await readdir(directory)) {
     const path = join(directory, name);
@@ -25,13 +26,32 @@ export async function listFiles(directory: string): Promise<ListedFile[]> {
     });
 
     if (stats?.isFile()) {
-      files.push({ name, size: stats.size, createdMs: Math.floor(stats.birthtimeMs) });
+      files.push({
+        name,
+        size: stats.size,
+        createdMs: hasBirthTimes ? Math.max(0, Math.floor(stats.birthtimeMs)) : 0,
+        modifiedMs: Math.floor(stats.mtimeMs),
+        changedMs: Math.floor(stats.ctimeMs),
+      });
     } else if (isEssential(name)) {
       await refuseUnlessRemoved(path, { exists: stats !== null });
     }
   }
 
   return files;
+}
+
+/**
+ * Where Linux has no `statx`, or a sandbox forbids it, libuv reports the time of the last change as
+ * the time of birth (`uv__to_stat`). The two are also equal for a new file, but hardly for both a
+ * directory and its parent, in which the server's other files were created.
+ */
+async function tellsBirthTimes(directory: string): Promise<boolean> {
+  for (const path of [directory, dirname(directory)]) {
+    const stats = await stat(path).catch(() => null);
+    if (stats !== null && stats.birthtimeMs !== stats.ctimeMs) return true;
+  }
+  return false;
 }
 
 function tooHighZxid(path: string): Error {

@@ -74,12 +74,14 @@ test("`list` creates the directory, and returns regular files with their sizes",
   await perform(write("log.1", 0, "abc"));
   writeFileSync(path("other"), "12345");
   const [listed] = await perform(list("log"));
+  const time = expect.any(Number);
+  const times = { createdMs: time, modifiedMs: time, changedMs: time };
   expect(listed).toMatchObject({ type: "DISK_DONE" });
   expect(
     listed?.type === "DISK_DONE" && [...(listed.files ?? [])].sort((a, b) => a.size - b.size),
   ).toEqual([
-    { name: "log.1", size: 3, createdMs: expect.any(Number) },
-    { name: "other", size: 5, createdMs: expect.any(Number) },
+    { name: "log.1", size: 3, ...times },
+    { name: "other", size: 5, ...times },
   ]);
 });
 

@@ -13,7 +13,7 @@
  * A backup of a running server copies the mark at another moment than the log, so the mark may be
  * ahead of a log that is not damaged. Two things keep such a backup usable. The mark lies beside
  * the logs, so a snapshot of their volume has both of one moment. And it says when it was written,
- * so it does not vouch for a file that was created later, which must be a copy. A copy that
+ * so it does not vouch for files that were created later, which must be copies. A copy that
  * overwrites an existing file is not recognized, and counts as damaged if it is shorter.
  *
  * If the logs have a volume of their own, the mark is lost with it. So a member also keeps a copy
@@ -71,6 +71,10 @@ function encode(zxid: Zxid, wallMs: number, state: "running" | "stopped"): Buffe
   return Buffer.from(`${twice(zxid)}\n${twice(Math.ceil(wallMs))} ${state}\n`);
 }
 
+export function isCommitMark({ name }: StoredFile): boolean {
+  return name === COMMIT_MARK_FILE;
+}
+
 /** The listings of a server's two directories. */
 export interface HistoryFiles {
   readonly logFiles: readonly StoredFile[];
@@ -83,18 +87,34 @@ function vouchesFor(content: Buffer, { logFiles, snapFiles }: HistoryFiles): boo
   if (time === undefined) return true;
 
   const writtenMs = Number.parseInt(time, 16);
-  const isCopy = (file: StoredFile | undefined): boolean => (file?.createdMs ?? 0) > writtenMs;
+  const isCopy = (file: StoredFile | undefined): boolean => arrivedMs(file) > writtenMs;
 
   // The files of a stopped server do not change. If the mark has been copied with them, the copied
   // log must be as long as the original.
-  const mark = logFiles.find(({ name }) => name === COMMIT_MARK_FILE);
+  const mark = logFiles.find(isCommitMark);
   if (state === "stopped" && isCopy(mark)) return true;
+
+  // A backup brings its snapshots along. If one is older than the mark, these are the files of the
+  // mark's own server, whatever has happened to the log.
+  const snapshots = snapshotsOf(snapFiles);
+  if (!snapshots.every(isCopy)) return true;
 
   // The holder is the log that should have the marked txn, or else the newest snapshot. Its
   // original existed when the mark was written, so a later file is a copy, which may be shorter.
   const zxid = parseCommitMark(content);
-  const holder = logsOf(logFiles).findLast((log) => log.zxid <= zxid) ?? snapshotsOf(snapFiles)[0];
+  const holder = logsOf(logFiles).findLast((log) => log.zxid <= zxid) ?? snapshots[0];
+
+  // Without times of birth, a new owner makes all files look like copies that have kept their
+  // mtime. The log of such a copy is short only if it was last modified before the mark.
+  const isModified = (file: StoredFile | undefined): boolean => (file?.modifiedMs ?? 0) > writtenMs;
+  if (!holder?.createdMs && isModified(holder) && !snapshots.every(isModified)) return true;
+
   return !isCopy(holder);
+}
+
+/** When the file came into its directory. Without its time of birth, the latest possible time. */
+function arrivedMs(file: StoredFile | undefined): number {
+  return file?.createdMs || (file?.changedMs ?? 0);
 }
 
 /** The zxid in the copy of the mark; NO_ZXID if it cannot be read. */
@@ -112,6 +132,12 @@ export class CommitMark {
   #isWriting = false;
   #isMissing = false;
   #lastWriteMs = Number.NEGATIVE_INFINITY;
+
+  /**
+   * The least time that the next mark may name. If the clock is set back, the server's own files
+   * must not seem to be later than their mark.
+   */
+  #earliestWallMs = 0;
 
   /** The state of the token bucket: it is empty until this time. */
   #nextTokenMs = Number.NEGATIVE_INFINITY;
@@ -139,10 +165,17 @@ export class CommitMark {
    * what this process has marked itself, and so NO_ZXID at a start.
    */
   *load(files: HistoryFiles): Job<Zxid> {
-    this.#isMissing = !files.logFiles.some(({ name }) => name === COMMIT_MARK_FILE);
-    if (this.#isMissing) return this.zxid;
+    const { logFiles, snapFiles } = files;
+    for (const file of [...logsOf(logFiles), ...snapshotsOf(snapFiles)]) {
+      this.#earliestWallMs = Math.max(this.#earliestWallMs, arrivedMs(file));
+    }
 
-    const content = yield* readOrEmpty(this.#disk, this.#area, this.#file, FILE_BYTES);
+    // Earlier builds kept the mark beside the snapshots.
+    this.#isMissing = !logFiles.some(isCommitMark);
+    if (this.#isMissing && !snapFiles.some(isCommitMark)) return this.zxid;
+
+    const area = this.#isMissing ? "snap" : this.#area;
+    const content = yield* readOrEmpty(this.#disk, area, this.#file, FILE_BYTES);
     this.#readZxid = parseCommitMark(content);
 
     return vouchesFor(content, files) ? this.zxid : this.#writtenZxid;
@@ -178,7 +211,7 @@ export class CommitMark {
     const sync = this.#isMissing;
     this.#isMissing = false;
 
-    const bytes = [encode(zxid, clock.wallMs(), "running")];
+    const bytes = [encode(zxid, this.#wallMs(clock), "running")];
     this.#disk.write(this.#area, this.#file, 0, bytes, { sync }, () => {
       this.#isWriting = false;
     });
@@ -188,8 +221,13 @@ export class CommitMark {
   writeLast(zxid: Zxid, clock: Clock): void {
     this.#writtenZxid = zxid;
 
-    const bytes = [encode(zxid, clock.wallMs(), "stopped")];
+    const bytes = [encode(zxid, this.#wallMs(clock), "stopped")];
     this.#disk.write(this.#area, this.#file, 0, bytes, { sync: false }, () => {});
+  }
+
+  #wallMs(clock: Clock): number {
+    this.#earliestWallMs = Math.max(this.#earliestWallMs, clock.wallMs());
+    return this.#earliestWallMs;
   }
 
   /** Lets the next write pass the rate limit, so that the mark does not lag for long. */
@@ -199,7 +237,7 @@ export class CommitMark {
 
   /** Makes the file durable as it is. */
   *sync(): Job {
-    if (this.zxid === NO_ZXID) return;
+    if (this.zxid === NO_ZXID || this.#isMissing) return;
 
     const options = { sync: true, retryOnFullDisk: true };
     yield* write(this.#disk, this.#area, this.#file, 0, [], options);
