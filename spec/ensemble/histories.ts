@@ -10,6 +10,7 @@ import {
   counterOf,
   type Epoch,
   epochOf,
+  makeZxid,
   NO_ZXID,
   type Vote,
   ZERO_ZXID,
@@ -22,8 +23,10 @@ import {
   isCompleteAfter,
   type Lineage,
   lastCommon,
+  lastUpTo,
   lastZxidOf,
   match,
+  type Period,
   periodAt,
   reuseZxids,
 } from "./lineage.ts";
@@ -37,11 +40,53 @@ export type Origin = "ensemble" | "standalone" | "restored";
 export function originOf(lineage: Lineage): Origin {
   const lastEpoch = epochOf(lastZxidOf(lineage));
   const isInEpochOfRestore = lineage.periods.some(
-    ({ writer, first }) => writer === "restore" && epochOf(first) === lastEpoch,
+    ({ writer, last }) => writer === "restore" && epochOf(last) === lastEpoch,
   );
 
   if (isInEpochOfRestore) return "restored";
   return lineage.periods.at(-1)?.writer === "standalone" ? "standalone" : "ensemble";
+}
+
+/**
+ * Makes a lineage agree with the origin in the file `currentEpoch`. Earlier builds logged no start
+ * txn and stored no lineage, so what they wrote alone looks like the work of a leader. A server
+ * that runs alone stays in its epoch, but nothing shows where in that epoch it began.
+ * @returns the same object if the lineage names these writers already
+ */
+export function withOrigin(lineage: Lineage, origin: Origin): Lineage {
+  if (origin === "ensemble") return lineage;
+
+  const { periods, lastTxnId } = lineage;
+  const restore = periods.findLast(({ writer }) => writer === "restore");
+  const isRestored = origin === "restored";
+  const epoch = epochOf(isRestored && restore !== undefined ? restore.last : lastZxidOf(lineage));
+
+  // A start txn shows where a leader's period has ended. The epoch of a restore has had no leader.
+  const isInDoubt = (period: Period): boolean =>
+    epochOf(period.last) === epoch &&
+    !isAlone(period) &&
+    (isRestored || period.writer === "unknown" || period === periods.at(-1));
+  if (!periods.some(isInDoubt)) return lineage;
+
+  const writtenAlone = (period: Period): Period => {
+    // The id of a snapshot is a checksum of its tree. But a first txn may be the leader's too.
+    if (period.first !== ZERO_ZXID) {
+      return { ...period, writer: "standalone", id: lastTxnId ?? period.id };
+    }
+    return { ...period, writer: isRestored ? "restore" : "standalone" };
+  };
+  return { ...lineage, periods: periods.map((one) => (isInDoubt(one) ? writtenAlone(one) : one)) };
+}
+
+/**
+ * The lineage with which the only voter of an ensemble joins other voters. It has led its epochs
+ * without them, and they may have used the same zxids.
+ */
+export function asWrittenAlone(lineage: Lineage): Lineage {
+  const periods = lineage.periods.map(
+    (period): Period => (isAlone(period) ? period : { ...period, writer: "standalone" }),
+  );
+  return { ...lineage, periods };
 }
 
 /**
@@ -155,12 +200,14 @@ export interface Comparison {
  * @param mark the last txn that the learner has recorded as committed; null if Apache has written
  * its files, or if they were copied without the commit mark
  * @param epoch that of the sender
+ * @param options.isAccepted whether a leader of this ensemble has accepted the learner's history
  */
 export function compareHistories(
   own: Lineage,
   mark: Zxid | null,
   sender: Sender,
   epoch: Epoch,
+  { isAccepted = false } = {},
 ): Comparison {
   const { lineage, finding, isEstablished, mayLag } = sender;
   const writtenAlone = own.periods.findLast(isAlone)?.last ?? NO_ZXID;
@@ -170,8 +217,10 @@ export function compareHistories(
   const unmarked = isEstablished ? NO_ZXID : lastZxidOf(own);
   const committed = Math.max(mark ?? unmarked, writtenAlone) as Zxid;
 
-  // A sender that only lags behind in its own epoch will send the missing txns again.
   let common = lastCommon(own, lineage, finding);
+  if (isAccepted) common = Math.max(common, lastInherited(own, sender)) as Zxid;
+
+  // A sender that only lags behind in its own epoch will send the missing txns again.
   const isOnlyBehind = mayLag && common >= Math.max(lineage.lastChange, writtenAlone);
   if (isOnlyBehind && epochOf(committed) >= epoch) common = Math.max(common, committed) as Zxid;
 
@@ -188,6 +237,26 @@ export function compareHistories(
     isLeaderEstablished: isEstablished,
     isOtherHistory: dropsCommitted || writtenAlone > common || reuseZxids(own, lineage, common),
   };
+}
+
+/**
+ * The last txn that two members have from the standalone server from which their ensemble grew. A
+ * snapshot without a lineage does not name that server, so only the zxids can be compared.
+ */
+function lastInherited(own: Lineage, { lineage, finding }: Sender): Zxid {
+  const areWritersKnown = isCompleteAfter(own, ZERO_ZXID) && isCompleteAfter(lineage, ZERO_ZXID);
+
+  // Apache's servers do not say whether they have any znode, so they may have been emptied.
+  const mayBeEmpty = lineage.lastChange === ZERO_ZXID;
+  if (areWritersKnown || mayBeEmpty || finding === "other") return ZERO_ZXID;
+
+  const beforeFirstLeader = (makeZxid(1 as Epoch, 0) - 1) as Zxid;
+  const inheritedBy = (member: Lineage): Zxid => {
+    const period = periodAt(member, beforeFirstLeader);
+    const isLaterFork = period !== undefined && isAlone(period) && epochOf(period.last) > 0;
+    return isLaterFork ? ZERO_ZXID : lastUpTo(member, beforeFirstLeader);
+  };
+  return Math.min(inheritedBy(own), inheritedBy(lineage)) as Zxid;
 }
 
 // ---- what may be done to a part of an ensemble

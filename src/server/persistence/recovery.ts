@@ -9,7 +9,7 @@
  * - The "commit mark" is a file with a zxid that the log is known to have reached.
  * - Damaged files are "set aside": they are renamed, so that only an operator deletes them.
  */
-import { hasNothingToKeep, originOf } from "../../../spec/ensemble/histories.ts";
+import { hasNothingToKeep, originOf, withOrigin } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type {
@@ -18,7 +18,14 @@ import type {
   RecoveryEvent,
   RecoveryInput,
 } from "../../../spec/storage/recovery-setup.ts";
-import { type Epoch, formatZxid, NO_EPOCH, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  epochOf,
+  formatZxid,
+  NO_EPOCH,
+  NO_ZXID,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
 import { ChartRunner } from "../../common/charts/chart-runner.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
@@ -30,9 +37,11 @@ import {
   COMMIT_MARK_COPY,
   COMMIT_MARK_FILE,
   type CommitMark,
+  isCommitMark,
   readMarkCopy,
 } from "./commit-mark.ts";
 import type { DiskClient } from "./disk-client.ts";
+import { EPOCH_ENDS_FILE, isInEpochOfEarlierRestore, withEpochEnds } from "./earlier-records.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
 import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import {
@@ -322,15 +331,17 @@ export class Recovery {
 
     // `initialize` counts only once. If it stayed, a later loss of the data would look intended. A
     // commit mark among the snapshots is from an earlier version, and is not written any more.
+    const earlierMarks = config.separateLogDir ? snapFiles.filter(isCommitMark) : [];
     const initialize = dataFiles.some((file) => file.name === INITIALIZE_FILE);
     this.#removals = [
       ...snapshots.filter((file) => file.zxid > limit).map(removeSnapshot),
       ...snapFiles.filter((file) => isLeftover(file.name)).map(removeLeftover),
-      ...(config.separateLogDir ? snapFiles.filter(isCommitMark).map(removeLeftover) : []),
+      ...earlierMarks.map(removeLeftover),
       ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE_FILE } as const] : []),
     ];
 
     this.#historyFiles = [
+      ...placed("snap", earlierMarks),
       ...placed("log", [...logFiles.filter(isCommitMark), ...this.#logs.toReversed()]),
       ...placed("snap", snapshots),
     ];
@@ -501,7 +512,7 @@ export class Recovery {
     if (isDamaged) yield* mark.sync();
 
     const isReadable = !isDamaged && current.unreadable === null;
-    if (isReadable) this.#recordOrigin();
+    if (isReadable) this.#recordOrigin(current.epoch);
     const isEmpty = isReadable && this.#hasNothingToKeep();
 
     return {
@@ -517,15 +528,25 @@ export class Recovery {
     };
   }
 
-  /**
-   * A standalone server has no epoch files, and a copy may lack them. The metadata must remember
-   * such an origin, because the file will no longer be missing.
-   */
-  #recordOrigin(): void {
-    if (this.#snapFileNames.has("currentEpoch")) return;
+  /** Decides which origin the file currentEpoch names, if this recovery has to write it. */
+  #recordOrigin(currentEpoch: Epoch | null): void {
+    const { database } = this.#options;
 
-    const origin = originOf(this.#options.database.lineage.current);
-    if (origin !== "ensemble") this.#epochMetadata = origin;
+    // A standalone server has no epoch files, and a copy may lack them. The metadata must remember
+    // such an origin, because the file will no longer be missing.
+    if (currentEpoch === null) {
+      const isRestored = isInEpochOfEarlierRestore(database);
+      const origin = isRestored ? "restored" : originOf(database.lineage.current);
+      if (origin !== "ensemble") this.#epochMetadata = origin;
+      return;
+    }
+
+    // A crash came after a leader's txns were stored, and before its epoch was.
+    const isContinued = epochOf(this.#chart.context.lastZxid) > currentEpoch;
+    const endsWithLeader = originOf(database.lineage.current) === "ensemble";
+    if (this.#epochMetadata === "standalone" && isContinued && endsWithLeader) {
+      this.#epochMetadata = null;
+    }
   }
 
   #hasNothingToKeep(): boolean {
@@ -711,6 +732,8 @@ export class Recovery {
       this.#epochMetadata = epochs.epochMetadata;
     }
 
+    if (result.damage === null && result.lastZxid > 0) yield* this.#completeLineage();
+
     // The id in the data counts, because an operator may have copied the data without the file.
     const { ensembleId } = this.#snapshot;
     if (config.epochFiles && ensembleId !== null && ensembleId !== decidedId(epochs.identity)) {
@@ -725,6 +748,31 @@ export class Recovery {
       snapshot: this.#snapshot,
       logs: this.#logs,
     });
+  }
+
+  /** Adds to the lineage what earlier builds have recorded in other places. */
+  *#completeLineage(): Job {
+    const { config, disk, database, environment } = this.#options;
+    const { lineage } = database;
+
+    const loaded = this.#snapshots.find(({ name }) => name === this.#snapshot.name);
+    if (loaded !== undefined && this.#snapFileNames.has(EPOCH_ENDS_FILE)) {
+      lineage.adopt(yield* withEpochEnds(disk, lineage.current, loaded.zxid));
+    }
+
+    // After a TRUNC, the history is a part of the leader's, whatever its origin was.
+    if (this.#truncateTo !== null) return;
+
+    const recorded = lineage.current;
+    const completed = withOrigin(recorded, originIn(this.#epochMetadata));
+    if (completed === recorded) return;
+
+    // The next start txn, or an attempt to lead, erases the evidence, so the result is stored now.
+    lineage.adopt(completed);
+    const { ensembleId } = this.#snapshot;
+    const compression = loaded?.compression ?? config.compression;
+    yield* writeSnapshot({ ...config, compression, disk, database, environment, ensembleId });
+    this.#snapshot = { name: snapshotName(database.lastProcessedZxid, compression), ensembleId };
   }
 
   /** Adds how far the history is whole, if that is why the recovery has failed. */
@@ -774,10 +822,6 @@ function removeLeftover({ name }: StoredFile): Cut {
  */
 function isLeftover(name: string): boolean {
   return isTemporary(name) && name !== UNFINISHED_EPOCH_FILE;
-}
-
-function isCommitMark({ name }: StoredFile): boolean {
-  return name === COMMIT_MARK_FILE;
 }
 
 /** @throws DamageError if there is a log among the snapshots, or a snapshot among the logs */

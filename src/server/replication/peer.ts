@@ -578,7 +578,7 @@ export class Peer implements ReconfigurablePeer {
       case "OBSERVERINFO": {
         const configVersion = 0;
         const identity = this.services.identity?.stored;
-        const lineage = this.services.history?.lineage;
+        const lineage = this.services.history?.lineageAsLearner;
         learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity, lineage);
         return;
       }

@@ -6,6 +6,7 @@
  * - In an election, it does not vote for a server that it has had to refuse.
  */
 import {
+  asWrittenAlone,
   type Comparison,
   compareHistories,
   isOnlyRestored,
@@ -13,6 +14,7 @@ import {
   type Origin,
   type Sender,
 } from "../../../../spec/ensemble/histories.ts";
+import { decidedId } from "../../../../spec/ensemble/identity.ts";
 import { type Lineage, lastUpTo, periodsAfter } from "../../../../spec/ensemble/lineage.ts";
 import {
   counterOf,
@@ -34,7 +36,7 @@ import {
   lastCopyAdvice,
   refusalToRunStandalone,
 } from "../../config/operator-advice.ts";
-import { originIn } from "../../persistence/epoch-metadata.ts";
+import { originIn, votersIn } from "../../persistence/epoch-metadata.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -57,6 +59,12 @@ export class OwnHistory implements RoleHistory {
   #origin: Origin = "ensemble";
   #isFirstRecovery = true;
 
+  /** Whether the files are those of an ensemble of one, and no larger one has accepted them. */
+  #wasOnlyVoter = false;
+
+  /** Whether a leader or a quorum of this ensemble has accepted the history. */
+  #isAccepted = false;
+
   /** The last committed txn of a damaged history, until a leader's history has replaced it. */
   #hadCommitted: Zxid | null = null;
 
@@ -77,6 +85,10 @@ export class OwnHistory implements RoleHistory {
     return this.#options.replica.database.lineage.current;
   }
 
+  get lineageAsLearner(): Lineage {
+    return this.#wasOnlyVoter ? asWrittenAlone(this.lineage) : this.lineage;
+  }
+
   recovered(fact: RecoveredFact): string | null {
     const { epochMetadata, lastZxid, hadCommitted } = fact;
     const { config, storage, logger } = this.#options;
@@ -88,6 +100,7 @@ export class OwnHistory implements RoleHistory {
       if (this.#isFirstRecovery && isOnlyRestored(this.#origin, this.lineage)) {
         logger({ level: "info", message: restoredNotice(lastZxid, config) });
       }
+      if (this.#isFirstRecovery) this.#readStanding(fact);
       this.#isFirstRecovery = false;
       return null;
     }
@@ -107,8 +120,22 @@ export class OwnHistory implements RoleHistory {
     return null;
   }
 
+  /** This is done only at the start, because an attempt to lead rewrites the files that tell. */
+  #readStanding({ epochMetadata, currentEpoch }: RecoveredFact): void {
+    const { config, storage } = this.#options;
+    this.#wasOnlyVoter = joinsOtherVoters(epochMetadata ?? null, config);
+
+    // A server that has led without a quorum has an epoch, but only a proposal for the id.
+    const { identity } = storage.epochs;
+    const isIdPending = identity !== null && decidedId(identity) === null;
+    const hasBeenMember = this.#origin === "ensemble" && currentEpoch > 0;
+    this.#isAccepted = hasBeenMember && !isIdPending && !this.#wasOnlyVoter;
+  }
+
   accepted(): void {
     this.#origin = "ensemble";
+    this.#wasOnlyVoter = false;
+    this.#isAccepted = true;
     this.#avoided.clear();
     this.#outdatedLeaders = 0;
     this.#outdated = null;
@@ -118,7 +145,9 @@ export class OwnHistory implements RoleHistory {
 
   compareWith(sender: Sender, epoch: Epoch): Comparison {
     const { log } = this.#options.storage;
-    return compareHistories(this.lineage, log.lacksMark ? null : log.committed, sender, epoch);
+    const mark = log.lacksMark ? null : log.committed;
+    const isAccepted = this.#isAccepted;
+    return compareHistories(this.lineageAsLearner, mark, sender, epoch, { isAccepted });
   }
 
   checkRepair(epoch: Epoch, { isObserver }: { readonly isObserver: boolean }): void {
@@ -230,6 +259,18 @@ export class OwnHistory implements RoleHistory {
     const { lastProcessedZxid } = this.#options.replica.database;
     return isLooking && !mayVoteFor(this.#origin, lastProcessedZxid, vote);
   }
+}
+
+/** Whether the files were written with a single voter, and the configuration has other ones. */
+function joinsOtherVoters(epochMetadata: string | null, config: ServerConfig): boolean {
+  const [voter, ...more] = votersIn(epochMetadata);
+  if (voter === undefined || more.length > 0) return false;
+
+  // A former observer of that voter has not led any epoch itself.
+  const others = config.servers.filter(
+    ({ id, kind }) => kind === "participant" && id !== config.serverId,
+  );
+  return others.length > 0 && others.every(({ id }) => id !== voter);
 }
 
 function restoredNotice(lastZxid: Zxid, config: ServerConfig): string {

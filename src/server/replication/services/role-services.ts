@@ -165,6 +165,9 @@ export interface RoleHistory {
   /** That of this server's tree. */
   readonly lineage: Lineage;
 
+  /** The lineage that this server shows to a leader, and compares with the leader's. */
+  readonly lineageAsLearner: Lineage;
+
   /**
    * The disk has been read.
    * @returns why this server must not continue with this directory, or null
