@@ -83,9 +83,6 @@ export class Installation {
   /** How often servers have lost their data, have got older data, or have run apart. */
   mistakes = 0;
 
-  /** How often a restore, a salvage or a cut has begun a history with a late epoch. */
-  lateEpochs = 0;
-
   readonly #histories: Histories;
   readonly #contents = new Map<Host, Content>();
   readonly #intact = new Set<Host>();
@@ -289,7 +286,7 @@ export class Installation {
     for (let round = 0; round < MAX_ROUNDS_OF_ADVICE; round++) {
       const observations = await this.#startMembers();
       const served = judge(observations, this.mistakes);
-      if (served !== null && this.lateEpochs === 1) checkRestoredMajority(observations, served);
+      if (served !== null) checkRestoredMajority(observations, served);
 
       const idle = this.members.filter((_, at) => observations[at]!.serves === null);
       if (served !== null) this.#recordService(served, idle);
@@ -397,7 +394,6 @@ export class Installation {
 
     const [, after] = /--after (\w+)/.exec(command) ?? [];
     if (after !== undefined) {
-      this.lateEpochs++;
       const kept = upTo(this.contentOf(host).atMost, Number(after));
       this.touch(host, { ...NOTHING, atLeast: kept, atMost: kept });
     } else if (command.includes("force-new-ensemble")) {
@@ -412,7 +408,6 @@ export class Installation {
     const { members, commands, random } = this;
     await this.stop(members);
     this.note("salvage all");
-    this.lateEpochs++;
 
     let answer = await commands.salvage(members);
     const candidates = members.filter((host) => this.contentOf(host).kind !== "damaged");

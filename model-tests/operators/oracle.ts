@@ -152,7 +152,7 @@ function checkIntactMajority(servers: readonly Observation[], served: History | 
 
 /**
  * An operator who restores a majority wants the backup, and not what the remaining servers have.
- * This holds only if those are members with an earlier epoch than the restore.
+ * This holds only if those are intact members.
  * @throws Violation
  */
 export function checkRestoredMajority(servers: readonly Observation[], served: History): void {

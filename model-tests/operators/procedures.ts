@@ -420,7 +420,6 @@ export const PROCEDURES: readonly Procedure[] = [
       // This takes longer than a leader goes on without its followers.
       await installation.stop(hosts);
       await installation.site.sleep(2500);
-      installation.lateEpochs++;
 
       for (const host of hosts) {
         installation.wipe(host);
@@ -597,7 +596,6 @@ export const PROCEDURES: readonly Procedure[] = [
       await installation.stop([host]);
 
       if ((await installation.commands.salvage([host])).isDone) {
-        installation.lateEpochs++;
         installation.touch(host, {
           ensemble: null,
           line: null,

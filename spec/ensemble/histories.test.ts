@@ -11,6 +11,7 @@ import {
   type Origin,
   originOf,
   type Sender,
+  withOrigin,
 } from "./histories.ts";
 import type { Finding, Lineage, Period, Writer } from "./lineage.ts";
 
@@ -107,6 +108,49 @@ test("Apache's zxids prove nothing of a period that was written alone", () => {
   expect(found).toMatchObject({ lastCommon: FIRST.last, isCertain: false });
 });
 
+const ANCESTOR = lineage([period("standalone", 1, 9)]);
+const GROWN = period("unknown", 0, 0x2_0000_0005);
+
+test.for<[string, isAccepted: boolean, Sender, lastCommon: number]>([
+  ["an unknown writer", true, sender([GROWN]), 9],
+  ["a snapshot of that server", true, sender([period("standalone", 0, 9, "b")]), 9],
+  ["an unknown writer, before a leader has accepted them", false, sender([GROWN]), 0],
+  ["another standalone server", true, sender([period("standalone", 1, 9, "b")]), 0],
+  ["a member that has run alone", true, sender([period("standalone", 0, GROWN.last)]), 0],
+  ["another txn", true, sender([GROWN], { finding: "other" }), 0],
+  ["Apache's leader", true, apacheSender(GROWN.last, 3 as Epoch), 0],
+])("the txns of a standalone ancestor are compared with %s", ([, isAccepted, from, common]) => {
+  const found = compareHistories(ANCESTOR, null, from, 3 as Epoch, { isAccepted });
+
+  expect(found.lastCommon).toBe(common);
+});
+
+const BEGINNING = period("unknown", 0, 0x9_0000_0000);
+const AFTER_IT = period("leader", 0x9_0000_0001, 0x9_0000_0004);
+
+test.for<[Origin, Period[], Writer[]]>([
+  ["ensemble", [FIRST, SECOND], ["leader", "leader"]],
+  ["standalone", [FIRST, SECOND], ["leader", "standalone"]],
+  ["standalone", [FIRST, ALONE], ["leader", "standalone"]],
+  ["standalone", [period("unknown", 0, FIRST.last), ALONE], ["standalone", "standalone"]],
+  ["restored", [BEGINNING, AFTER_IT], ["restore", "standalone"]],
+  ["restored", [period("restore", 0, FIRST.last), SECOND], ["restore", "leader"]],
+])(
+  "the origin %s corrects the writers that an earlier build left",
+  ([origin, periods, writers]) => {
+    const corrected = withOrigin(lineage(periods), origin);
+
+    expect(corrected.periods.map(({ writer }) => writer)).toEqual(writers);
+    expect(withOrigin(corrected, origin)).toBe(corrected);
+  },
+);
+
+test("a leader's period that a standalone server may have continued gets another id", () => {
+  const own = withOrigin({ ...lineage([FIRST, SHORTER]), lastTxnId: "z" }, "standalone");
+
+  expect(reaction(own, null, sender([FIRST, SECOND]))).toBe("refuses");
+});
+
 const UNKNOWN = period("unknown", 0, 0x2_0000_0005);
 
 test.for<[string, "DIFF" | "TRUNC", leaders: Period, learners: Period, Finding, mayKeep: boolean]>([
@@ -137,16 +181,19 @@ test.for<[Origin, Period[]]>([
   expect(originOf(lineage(periods))).toBe(origin);
 });
 
-test.for<[Origin, peerEpoch: number, mayVote: boolean]>([
-  ["restored", 0, true],
-  ["restored", 4, false],
-  ["restored", 5, true],
-  ["ensemble", 4, true],
-  ["standalone", 4, true],
-])("a server of the origin %s in epoch 5, and a candidate of epoch %i", ([origin, epoch, may]) => {
+test.for<[Origin, peerEpoch: number, zxid: number, mayVote: boolean]>([
+  ["restored", 0, 0x5_0000_0003, true],
+  ["restored", 4, 0x4_0000_0001, false],
+  ["restored", 6, 0x5_0000_0001, true],
+  ["restored", 6, 0x6_0000_0001, false],
+  ["restored", 6, 0x4_0000_0001, false],
+  ["ensemble", 4, 0x4_0000_0001, true],
+  ["standalone", 4, 0x4_0000_0001, true],
+])("a server of the origin %s in epoch 5, and a vote of epoch %i", ([origin, epoch, zxid, may]) => {
   const lastZxid = makeZxid(5 as Epoch, 1);
+  const vote = { peerEpoch: epoch as Epoch, zxid: zxid as Zxid };
 
-  expect(mayVoteFor(origin, lastZxid, { peerEpoch: epoch as Epoch })).toBe(may);
+  expect(mayVoteFor(origin, lastZxid, vote)).toBe(may);
   expect(epochInVotes(origin, 5 as Epoch)).toBe(origin === "restored" ? 0 : 5);
 });
 

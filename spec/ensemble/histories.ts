@@ -121,10 +121,18 @@ export function epochInVotes(origin: Origin, currentEpoch: Epoch): Epoch {
  * Whether a server may help to elect this candidate. A restored server does not vote for the
  * history that the operator wants to replace. It follows that history only if other servers have
  * elected it, which shows that the restored servers are a minority.
+ *
+ * A late epoch does not show that the candidate continues this restore, because an earlier restore
+ * may have chosen the same epoch. So a candidate that an ensemble has accepted must have no txn
+ * that this server lacks.
  */
-export function mayVoteFor(origin: Origin, lastZxid: Zxid, { peerEpoch }: Pick<Vote, "peerEpoch">) {
-  const isFromBeforeRestore = peerEpoch > 0 && peerEpoch < epochOf(lastZxid);
-  return origin !== "restored" || !isFromBeforeRestore;
+export function mayVoteFor(
+  origin: Origin,
+  lastZxid: Zxid,
+  { peerEpoch, zxid }: Pick<Vote, "peerEpoch" | "zxid">,
+): boolean {
+  const mayBeReplaced = peerEpoch > 0 && zxid !== lastZxid;
+  return origin !== "restored" || !mayBeReplaced;
 }
 
 // ---- the leader decides whether a learner may keep its history

@@ -320,7 +320,7 @@ export class Suspicion {
       if (areForeign(identity.id, latest.sender?.ensemble ?? null)) continue;
 
       // Heartbeats can decide an election, so they are ignored like the votes of their sender.
-      const vote = { leader: id, peerEpoch: latest.currentEpoch };
+      const vote = { leader: id, peerEpoch: latest.currentEpoch, zxid: latest.zxid };
       if (!history.ignores(vote, latest)) heartbeats.push({ id, heartbeat: latest });
     }
     return heartbeats;

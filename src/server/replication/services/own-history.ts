@@ -65,6 +65,8 @@ export class OwnHistory implements RoleHistory {
   /** Whether a leader or a quorum of this ensemble has accepted the history. */
   #isAccepted = false;
 
+  #hasReportedLaterVote = false;
+
   /** The last committed txn of a damaged history, until a leader's history has replaced it. */
   #hadCommitted: Zxid | null = null;
 
@@ -248,7 +250,7 @@ export class OwnHistory implements RoleHistory {
    * @param options.isLooking whether the sender still looks for a leader
    */
   ignores(
-    vote: Pick<Vote, "leader" | "peerEpoch">,
+    vote: Pick<Vote, "leader" | "peerEpoch" | "zxid">,
     { isLooking }: { isLooking: boolean },
   ): boolean {
     const avoidedUntilMs = this.#avoided.get(vote.leader);
@@ -257,7 +259,14 @@ export class OwnHistory implements RoleHistory {
     }
 
     const { lastProcessedZxid } = this.#options.replica.database;
-    return isLooking && !mayVoteFor(this.#origin, lastProcessedZxid, vote);
+    if (!isLooking || mayVoteFor(this.#origin, lastProcessedZxid, vote)) return false;
+
+    if (vote.zxid > lastProcessedZxid && !this.#hasReportedLaterVote) {
+      this.#hasReportedLaterVote = true;
+      const data = { code: "RESTORE_OVERTAKEN", candidate: vote.leader };
+      this.#options.logger({ level: "warn", message: overtakenNotice(vote), data });
+    }
+    return true;
   }
 }
 
@@ -271,6 +280,16 @@ function joinsOtherVoters(epochMetadata: string | null, config: ServerConfig): b
     ({ id, kind }) => kind === "participant" && id !== config.serverId,
   );
   return others.length > 0 && others.every(({ id }) => id !== voter);
+}
+
+function overtakenNotice({ leader, zxid }: Pick<Vote, "leader" | "zxid">): string {
+  return (
+    `This server has been restored, and does not vote for server ${leader}, whose history goes ` +
+    `on to ${formatZxid(zxid)}. That may be the history that the restore should replace. If no ` +
+    "leader is found, start the servers that are down. If they are lost, either restore server " +
+    `${leader} too, with a higher --epoch on all servers, or keep its data: stop both servers, ` +
+    "and replace the version-2 directories of this one with copies of its directories."
+  );
 }
 
 function restoredNotice(lastZxid: Zxid, config: ServerConfig): string {
