@@ -101,7 +101,8 @@ test("before a snapshot from a later leader, the last txns are doubtful, and the
     (await directoryOfRunningServer(ensemble.server(id).disk).treeAt(zxid as Zxid)).remarks.map(
       ({ data }) => data?.["code"],
     );
-  expect(await codesAt(3, uncommitted)).toEqual(["MAYBE_UNCOMMITTED"]);
+  await expect(codesAt(3, uncommitted)).rejects.toThrow("not a part of the ensemble's history");
+  expect(await codesAt(3, uncommitted - 1)).toEqual([]);
   expect(await codesAt(3, Number(logged.mzxid))).toEqual([]);
   expect(await codesAt(2, uncommitted - 1)).toEqual([]);
   await expect(

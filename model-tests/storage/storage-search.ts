@@ -7,6 +7,7 @@
  * - Crashes and errors alone never count as damage, and lose nothing that was acknowledged.
  * - Whatever has happened to a file, a server that starts has everything that it knew to be
  *   committed.
+ * - Even without its commit mark, a server that starts has a tree that once existed.
  * - What a running server reads from its files for a learner has no gap.
  */
 import assert from "node:assert/strict";
@@ -22,7 +23,7 @@ import {
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
 import { logName } from "../../src/server/persistence/file-names.ts";
-import { lengthWithoutZeros } from "../../src/server/persistence/log/log-format.ts";
+import { lengthWithoutZeros, previousZxidIn } from "../../src/server/persistence/log/log-format.ts";
 import type { StorageFact } from "../../src/server/persistence/storage-facts.ts";
 import { TreeSnapshotter } from "../../src/server/tree/tree-snapshotter.ts";
 import { FakeDisk } from "../../src/testing/host/fake-disk.ts";
@@ -335,6 +336,29 @@ function wrongWithDiffs(server: StorageHarness, { histories }: Script): string |
   return null;
 }
 
+/** Whether the header of a replayed log says that the epoch of this txn has ended before it. */
+function isDisowned(zxid: Zxid, { disk, replayed }: StorageHarness): boolean {
+  return replayed.some((first) => {
+    const log = disk.files("log").get(logName(first as Zxid));
+    const previous = log === undefined ? ZERO_ZXID : previousZxidIn(log);
+    return previous > 0 && epochOf(previous) === epochOf(zxid) && previous < zxid;
+  });
+}
+
+/** A server may then miss that its log is short, but it must not show a part of a txn. */
+function wrongWithoutItsMark(log: string, damaged: Buffer | null, script: Script): string | null {
+  const disk = script.disk.clone();
+  if (damaged === null) {
+    disk.remove("log", log);
+  } else {
+    disk.put("log", log, damaged);
+  }
+  disk.remove("log", COMMIT_MARK_FILE);
+
+  const server = StorageHarness.started(disk);
+  return server.failure === undefined ? wrongWith(server, script, ZERO_ZXID) : null;
+}
+
 /** After the script, damages each file in each way. A server must refuse to start, or be right. */
 export function damage(seed: number): void {
   const script = new Script(seed);
@@ -370,11 +394,11 @@ export function damage(seed: number): void {
       const starts = server.failure === undefined;
       if (!starts) noticed++;
 
-      // An old copy of a log can bring back truncated txns. That is not noticed
-      // (docs/guarantees.md), but the server must still have all committed ones.
+      // An old copy of a log can bring back truncated txns. Only the header of a later log shows
+      // that (docs/guarantees.md), but the server must still have all committed ones.
       const isOldCopy = damaged !== null && versions.get(name)?.includes(damaged);
       const returned = script.truncated.filter(
-        ({ zxid }) => isOldCopy && server.replayed.includes(zxid),
+        ({ zxid }) => isOldCopy && server.replayed.includes(zxid) && !isDisowned(zxid, server),
       );
       const histories = [[...script.histories[0]!, ...returned].sort((a, b) => a.zxid - b.zxid)];
 
@@ -382,6 +406,11 @@ export function damage(seed: number): void {
         wrongWithDiffs(running, script) ??
         (starts ? wrongWith(server, { histories }, script.committed) : null);
       assert(wrong === null, `${name} ${how}: ${wrong}`);
+
+      if (area === "log" && !isOldCopy) {
+        const wrongWithoutMark = wrongWithoutItsMark(name, damaged, script);
+        assert(wrongWithoutMark === null, `${name} ${how}, and no mark: ${wrongWithoutMark}`);
+      }
     }
   }
   assert(noticed > 0);

@@ -142,6 +142,8 @@ export type RecoveryEvent =
       readonly type: "REPLAYED";
       readonly lastZxid: Zxid;
       readonly committed: Zxid;
+      /** The last txn of which the loaded snapshot may show a part, if that is known. */
+      readonly snapshotUpTo?: Zxid;
       readonly cuts: readonly Cut[];
     }
   | { readonly type: "FILES_SET_ASIDE" }
@@ -307,6 +309,23 @@ export function logTooShort({
   return failure("LOG_TOO_SHORT", "log", message);
 }
 
+export const SNAPSHOT_AHEAD_OF_LOG = "SNAPSHOT_AHEAD_OF_LOG";
+
+/** The snapshot was written while txns were applied, and the log lacks some of these txns. */
+export function snapshotAhead({
+  lastZxid,
+  snapshotUpTo = NO_ZXID,
+}: Pick<
+  Extract<RecoveryEvent, { type: "REPLAYED" }>,
+  "lastZxid" | "snapshotUpTo"
+>): StorageFailure {
+  const message =
+    `The snapshot contains parts of the transactions up to ${formatZxid(snapshotUpTo)}, but the ` +
+    `log ends at ${formatZxid(lastZxid)}. The log has lost its end, or was copied before the ` +
+    "snapshot.";
+  return failure(SNAPSHOT_AHEAD_OF_LOG, "log", message);
+}
+
 /** A TRUNC would remove a snapshot, and with it txns that must be kept. */
 export function snapshotNotCut({ truncateTo }: RecoveryContext): StorageFailure {
   const message =
@@ -363,6 +382,14 @@ export function currentAhead(context: RecoveryContext): StorageFailure {
   return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
 }
 
+/** The file currentEpoch is gone, and the other files do not show what it said. */
+export function currentLost(context: RecoveryContext): StorageFailure {
+  const message =
+    `The file currentEpoch is missing. It named an epoch from ${logEpoch(context)} to ` +
+    `${storedPromise(context)}, so this server does not know how recent its history is.`;
+  return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
+}
+
 export const recoverySetup = setup({
   types: {
     context: {} as RecoveryContext,
@@ -388,6 +415,9 @@ export const recoverySetup = setup({
 
     isLogTooShort: ({ event }) => event.type === "REPLAYED" && event.lastZxid < event.committed,
 
+    isSnapshotAheadOfLog: ({ event }) =>
+      event.type === "REPLAYED" && event.lastZxid < (event.snapshotUpTo ?? NO_ZXID),
+
     /** A TRUNC removes a snapshot, and the remaining files do not reach the zxid of the TRUNC. */
     cutsTooMuch: ({ context, event }) =>
       !context.observes &&
@@ -412,6 +442,15 @@ export const recoverySetup = setup({
       context.acceptedCopy !== null &&
       requiredAcceptedEpoch(context) >= logEpoch(context) &&
       requiredAcceptedEpoch(context) < requiredCurrentEpoch(context),
+
+    /** A server writes currentEpoch before its first acceptedEpoch, so no crash explains this. */
+    isCurrentEpochLost: ({ context }) =>
+      context.mayRepair &&
+      context.origin === "ensemble" &&
+      context.lastZxid > ZERO_ZXID &&
+      context.currentEpoch === null &&
+      context.unfinishedEpoch === null &&
+      requiredAcceptedEpoch(context) > logEpoch(context),
 
     isLogAheadWithoutReason: ({ context }) => {
       const stored = storedCurrentEpoch(context);

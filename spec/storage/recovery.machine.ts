@@ -25,6 +25,7 @@ import { NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
 import {
   acceptedBehind,
   currentAhead,
+  currentLost,
   epochBehind,
   logTooShort,
   logWithoutSnapshot,
@@ -32,6 +33,7 @@ import {
   recoverySetup,
   requiredAcceptedEpoch,
   requiredCurrentEpoch,
+  snapshotAhead,
   snapshotNotCut,
   UNFINISHED_REPAIR,
   votingEpoch,
@@ -221,6 +223,14 @@ export const recoveryMachine = recoverySetup.createMachine({
             REPLAYED: [
               {
                 description:
+                  "The snapshot shows parts of txns that the log lacks. This tree never existed, " +
+                  "and those txns may have been acknowledged.",
+                guard: "isSnapshotAheadOfLog",
+                target: "doubting",
+                actions: assign({ damage: ({ event }) => snapshotAhead(event) }),
+              },
+              {
+                description:
                   "The log once had a later committed txn, so its end has been erased, " +
                   "even if that looks like an incomplete write.",
                 guard: "isLogTooShort",
@@ -337,6 +347,14 @@ export const recoveryMachine = recoverySetup.createMachine({
               guard: "isCurrentEpochImpossible",
               target: "#recovery.damaged",
               actions: assign({ damage: ({ context }) => currentAhead(context) }),
+            },
+            {
+              description:
+                "currentEpoch is missing, and may have been later than the log. " +
+                "With the log's epoch, this server could help to elect an older history.",
+              guard: "isCurrentEpochLost",
+              target: "#recovery.damaged",
+              actions: assign({ damage: ({ context }) => currentLost(context) }),
             },
             {
               description:

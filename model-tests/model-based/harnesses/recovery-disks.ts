@@ -99,6 +99,12 @@ function* scenarios(): Generator<DiskScenario> {
   yield { ...plain, logs: "misplaced" };
   yield { ...plain, logs: "of a later epoch" };
 
+  // One file shows that another is incomplete or missing.
+  for (const repair of ["impossible", "possible"] as const) {
+    yield { ...plain, newest: "ahead", logs: "whole", repair };
+    yield { ...plain, logs: "of a later epoch", epochs: "only promised", repair };
+  }
+
   for (const newest of ["good", "short", "changed", "none"] as const) {
     for (const oldest of ["good", "none"] as const) {
       for (const logs of ["whole", "torn", "changed", "empty", "none", "short"] as const) {

@@ -22,8 +22,8 @@ import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } fro
 
 /** What is on the disk, and how the storage is configured and started. */
 export interface DiskScenario {
-  /** snapshot.3: valid, truncated, damaged, or missing. */
-  readonly newest: "good" | "short" | "changed" | "none";
+  /** snapshot.3: valid, truncated, damaged, missing, or with parts of a txn that no log has. */
+  readonly newest: "good" | "short" | "changed" | "none" | "ahead";
   /** snapshot.0. */
   readonly oldest: "good" | "none";
   /**
@@ -42,7 +42,15 @@ export interface DiskScenario {
     | "misplaced"
     | "of a later epoch";
   /** The state of the files acceptedEpoch and currentEpoch; see `diskOf`. */
-  readonly epochs: "good" | "none" | "nonsense" | "leftover" | "ahead" | "repair" | "forgotten";
+  readonly epochs:
+    | "good"
+    | "none"
+    | "only promised"
+    | "nonsense"
+    | "leftover"
+    | "ahead"
+    | "repair"
+    | "forgotten";
   readonly truncateTo: Zxid | null;
   readonly epochFiles: boolean;
   readonly autoCreate: boolean;
@@ -71,19 +79,39 @@ function diskWithOnlySessions(): FakeDisk {
   return harness.disk.clone(LOSES_UNSYNCED);
 }
 
-/** The disk of a server in epoch 0 whose log has a txn of epoch 2. */
-function diskWithLaterEpoch(): FakeDisk {
+/** The disk of a server that applied txn 4 while it wrote snapshot.3, and has lost that txn. */
+function diskWithSnapshotAhead(): FakeDisk {
+  const harness = StorageHarness.fresh();
+  harness.logDurably(1, 3);
+  harness.msPerClockRead = 20;
+  harness.storage.snapshots.request();
+  harness.logDurably(4, 4);
+
+  const disk = harness.disk.clone(LOSES_UNSYNCED);
+  disk.remove("log", "log.4");
+  return disk;
+}
+
+/** A disk whose log has a txn of epoch 2. Its epoch is 0, or it has only promised epoch 3. */
+function diskWithLaterEpoch(epochs: DiskScenario["epochs"]): FakeDisk {
   const harness = StorageHarness.fresh();
   const { zxid, entry } = createTxn(makeZxid(2, 1));
   harness.storage.log.append(zxid, entry);
   harness.storage.log.flush();
   harness.settle();
-  return harness.disk.clone(LOSES_UNSYNCED);
+
+  const disk = harness.disk.clone(LOSES_UNSYNCED);
+  if (epochs === "only promised") {
+    for (const file of filesOf("acceptedEpoch")) disk.put("snap", file, Buffer.from("3"));
+    disk.remove("snap", "currentEpoch");
+  }
+  return disk;
 }
 
 function diskOf({ newest, oldest, logs, epochs }: DiskScenario): FakeDisk {
+  if (newest === "ahead") return diskWithSnapshotAhead();
   if (logs === "sessions") return diskWithOnlySessions();
-  if (logs === "of a later epoch") return diskWithLaterEpoch();
+  if (logs === "of a later epoch") return diskWithLaterEpoch(epochs);
 
   if (whole === undefined) {
     const harness = StorageHarness.fresh();

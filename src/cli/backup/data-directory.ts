@@ -9,6 +9,7 @@
 
 import { createHash } from "node:crypto";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
+import { lastUpTo, periodAt } from "../../../spec/ensemble/lineage.ts";
 import {
   type Epoch,
   epochOf,
@@ -246,9 +247,10 @@ export class DataDirectory {
   /**
    * The tree right after the txn `zxid`, or after the last txn if `zxid` is null.
    *
+   * @param options.acceptsLaterParts whether the tree may show parts of later txns
    * @throws Refusal if it cannot be determined from the snapshots and logs
    */
-  async treeAt(zxid: Zxid | null): Promise<TreeAt> {
+  async treeAt(zxid: Zxid | null, { acceptsLaterParts = false } = {}): Promise<TreeAt> {
     const last = await this.lastZxid();
     const limit = zxid ?? last;
     if (limit > last) {
@@ -276,7 +278,7 @@ export class DataDirectory {
       // A snapshot is written while txns are applied. If it contains txns after the limit, it is of
       // no use, because they cannot be undone.
       const showsUpTo = verdict.digest?.zxid ?? newestChange(database.tree);
-      if (showsUpTo > limit) {
+      if (showsUpTo > limit && !acceptsLaterParts) {
         ignore(`it already contains later transactions, up to ${formatZxid(showsUpTo)}`);
         continue;
       }
@@ -429,6 +431,7 @@ export class DataDirectory {
   /**
    * Returns a warning if `zxid` may never have been committed. A leader that sends a snapshot does
    * not truncate the learner's log, which may end with txns that the leader never had.
+   * @throws Refusal if the lineage in that snapshot shows that the leaders have discarded the txn
    */
   async #warnIfMaybeUncommitted(zxid: Zxid): Promise<LogMessage[]> {
     const last = await this.#walkAfter(zxid, (logged) => epochOf(logged.zxid) === epochOf(zxid));
@@ -438,11 +441,36 @@ export class DataDirectory {
     const isOfLaterLeader = received !== undefined && epochOf(received.zxid) !== epochOf(zxid);
     if (logReachesLaterEpoch || !isOfLaterLeader) return [];
 
+    const kept = await this.#lastKeptBy(received, zxid);
+    if (kept === zxid) return [];
+    if (kept !== null) {
+      throw new Refusal(
+        `Transaction ${formatZxid(zxid)} is not a part of the ensemble's history: ` +
+          `${received.name} shows that a later leader continued from ${formatZxid(kept)}. ` +
+          "To use the transaction anyway, copy the files without that snapshot and all later ones.",
+      );
+    }
+
     const message =
       `The log ends at ${formatZxid(last)}, and the next file is the snapshot ` +
       `${received.name} from a later leader. So the last transactions of the log may never ` +
       "have been committed. The log of another server may show whether they were.";
     return [{ level: "warn", message, data: { code: "MAYBE_UNCOMMITTED" } }];
+  }
+
+  /**
+   * The last txn up to `zxid` in the history of a later snapshot. null if its lineage does not
+   * tell, or if an operator and not a leader has ended that period.
+   */
+  async #lastKeptBy(snapshot: SnapshotFile, zxid: Zxid): Promise<Zxid | null> {
+    const database = new Database({ extendedTypes: true });
+    const verdict = await this.#loadSnapshot(snapshot, database);
+    if (verdict.type !== "whole") return null;
+
+    const lineage = database.lineage.current;
+    const next = lineage.periods.find(({ first }) => first > zxid);
+    const isBetweenLeaders = [periodAt(lineage, zxid), next].every((it) => it?.writer === "leader");
+    return isBetweenLeaders ? lastUpTo(lineage, zxid) : null;
   }
 
   /** Loads a snapshot into `database`, unless the end of the file shows that it is incomplete. */

@@ -13,7 +13,7 @@ import {
   periodsAfter,
   reuseZxids,
 } from "../../../spec/ensemble/lineage.ts";
-import { UNFINISHED_REPAIR } from "../../../spec/storage/recovery-setup.ts";
+import { SNAPSHOT_AHEAD_OF_LOG, UNFINISHED_REPAIR } from "../../../spec/storage/recovery-setup.ts";
 import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Environment } from "../../common/io/environment.ts";
 import { originIn, votersIn } from "../../server/persistence/epoch-metadata.ts";
@@ -95,9 +95,15 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
         : "None of these directories has usable data to continue from. Restore a backup.",
     );
   }
-  const { database } = await best.directory.treeAt(best.lastZxid);
+  const { database, isExact } = await treeOf(best);
 
   const losses: string[] = [];
+  if (!isExact) {
+    losses.push(
+      `Incomplete: the snapshot of ${best.where} contains parts of transactions after ` +
+        `${formatZxid(best.lastZxid)}, whose log is lost. A multi may be applied only in part.`,
+    );
+  }
   for (const copy of copies) {
     const { isOtherHistory, loss } = await compare(copy, best);
     if (isOtherHistory && loss !== null && chosen === undefined) {
@@ -116,6 +122,20 @@ export async function planSalvage(copies: readonly Copy[], chosen?: Copy): Promi
   // Clients may have seen txns that are lost, so the new history begins above all known zxids.
   const newestKnown = Math.max(...copies.map(({ lastKnown }) => lastKnown)) as Zxid;
   return { best, database, losses, firstZxid: firstZxidAfter(newestKnown) };
+}
+
+/** A snapshot that is ahead of its log is used only if no earlier one leads to the same txn. */
+async function treeOf(copy: Copy): Promise<{ database: Database; isExact: boolean }> {
+  const { directory, lastZxid, failure } = copy;
+  try {
+    const { database } = await directory.treeAt(lastZxid);
+    return { database, isExact: true };
+  } catch (error) {
+    if (!(error instanceof Refusal) || failure?.code !== SNAPSHOT_AHEAD_OF_LOG) throw error;
+
+    const { database } = await directory.treeAt(lastZxid, { acceptsLaterParts: true });
+    return { database, isExact: false };
+  }
 }
 
 /** Such a server may have a wrong tree, or only the beginning of its leader's. */

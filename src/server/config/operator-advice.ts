@@ -5,6 +5,7 @@
  */
 import { type Comparison, isWholeEnsemble } from "../../../spec/ensemble/histories.ts";
 import type { Period, Writer } from "../../../spec/ensemble/lineage.ts";
+import { SNAPSHOT_AHEAD_OF_LOG } from "../../../spec/storage/recovery-setup.ts";
 import { formatZxid, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
 import { REPAIR_METADATA, votersIn } from "../persistence/epoch-metadata.ts";
@@ -28,6 +29,7 @@ const DAMAGE_CODES: ReadonlySet<string> = new Set([
   "LOG_WITHOUT_SNAPSHOT",
   "NO_VALID_SNAPSHOT",
   "SNAPSHOT_LOST",
+  SNAPSHOT_AHEAD_OF_LOG,
   "TREE_DIFFERS",
   "TRUNC_INTO_SNAPSHOT",
   "UNFINISHED_REPAIR",
@@ -94,6 +96,8 @@ function adviceForDamage(
     );
   }
 
+  if (code === SNAPSHOT_AHEAD_OF_LOG) return adviceForSnapshotAhead(config);
+
   if (wholeUpTo === undefined) {
     return (
       "This is the only server, so do not empty its directories. " +
@@ -106,6 +110,15 @@ function adviceForDamage(
     `The history is complete up to ${last}. If a log has only been moved or compressed, put it ` +
     `back. Otherwise continue from ${last}, which loses every later write and keeps a copy of ` +
     `the corrupt files. To do that, run: ${commandFor(config, `cut --after ${last}`)}`
+  );
+}
+
+/** A cut needs an earlier snapshot and all logs since, but a salvage can do without them. */
+export function adviceForSnapshotAhead(paths: ServerPaths): string {
+  return (
+    "If a log has only been moved, put it back. Otherwise continue from what is left, which " +
+    "loses the later writes and keeps the present files. To do that, run: " +
+    `${commandFor(paths, "salvage")} --apply --servers 1`
   );
 }
 

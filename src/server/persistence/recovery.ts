@@ -12,11 +12,12 @@
 import { hasNothingToKeep, originOf, withOrigin } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
-import type {
-  Cut,
-  RecoveryEffect,
-  RecoveryEvent,
-  RecoveryInput,
+import {
+  type Cut,
+  type RecoveryEffect,
+  type RecoveryEvent,
+  type RecoveryInput,
+  snapshotAhead,
 } from "../../../spec/storage/recovery-setup.ts";
 import {
   type Epoch,
@@ -466,9 +467,18 @@ export class Recovery {
     // mark.
     const mustReachMark = config.forceSync && mark.zxid <= (limit ?? mark.zxid);
 
+    // For the same reason, a snapshot is often ahead of its log without fsync.
+    const snapshotUpTo = this.#digest?.zxid ?? NO_ZXID;
+    if (!config.forceSync && lastZxid < snapshotUpTo) {
+      const { code, message } = snapshotAhead({ lastZxid, snapshotUpTo });
+      const consequence = "Clients may see incomplete transactions, as forceSync=no allows.";
+      logger({ level: "warn", message: `${message} ${consequence}`, data: { code } });
+    }
+
     return {
       type: "REPLAYED",
       lastZxid,
+      ...(config.forceSync && { snapshotUpTo }),
       committed: mustReachMark ? this.#mustReach : NO_ZXID,
       cuts: [...this.#removals, ...this.#cutOfForeignMark(lastZxid), ...cuts],
     };

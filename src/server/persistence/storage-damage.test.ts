@@ -5,6 +5,7 @@ import {
   StorageHarness,
   treeAfter,
 } from "../../../harness/in-memory/storage-harness.ts";
+import type { Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
 import { FakeDisk } from "../../testing/host/fake-disk.ts";
 import { Random } from "../../testing/random.ts";
@@ -107,6 +108,18 @@ test("if a log is truncated at any position, the txns before it are restored", (
     const txns = [1, 2, 3].slice(0, kept).map((zxid) => createTxn(zxid, 4).txn);
     expect(again.treeState, `${length} bytes`).toBe(treeAfter(txns));
   }
+});
+
+test("an old copy of a log does not bring back a txn that a leader has truncated", () => {
+  const server = StorageHarness.fresh();
+  server.logDurably(1, 3);
+  const oldCopy = Buffer.from(server.disk.files("log").get("log.1")!);
+
+  server.storage.truncate(2 as Zxid);
+  server.settle();
+  server.logDurably(0x1_0000_0001, 0x1_0000_0001);
+
+  expect(restartedWith(server, "log", "log.1", oldCopy).failure).toMatch(/^LOG_GAP/);
 });
 
 test("a truncated snapshot is skipped", () => {

@@ -2,9 +2,11 @@
  * `zoetrope cut DIRECTORY`: shows where a server's logs are damaged. With `--after`, it removes the
  * damaged end of a standalone server's history and keeps a copy of it.
  */
+import { SNAPSHOT_AHEAD_OF_LOG } from "../../../../spec/storage/recovery-setup.ts";
 import { formatZxid, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { environment } from "../../../host/environment.ts";
 import {
+  adviceForSnapshotAhead,
   commandFor,
   type ServerPaths,
   withRealPaths,
@@ -137,6 +139,10 @@ async function damageText(
       ? "This server repairs itself if a quorum of the others is intact."
       : "Put the snapshot back from a backup.";
     return `${damage} Without a snapshot, the logs are of no use. ${remedy}\n`;
+  }
+
+  if (failure?.code === SNAPSHOT_AHEAD_OF_LOG && !isEnsembleMember) {
+    return `${damage} ${adviceForSnapshotAhead(paths)}\n`;
   }
 
   const unreachable = await txnsAfter(directory, reach);

@@ -9,7 +9,14 @@
  * might silently lose acknowledged txns.
  */
 import type { Cut } from "../../../../spec/storage/recovery-setup.ts";
-import { follows, formatZxid, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import {
+  epochOf,
+  follows,
+  formatZxid,
+  NO_ZXID,
+  ZERO_ZXID,
+  type Zxid,
+} from "../../../../spec/vocabulary.ts";
 import { messageOf } from "../../../common/errors.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
@@ -231,6 +238,15 @@ export class LogReplay {
       throw damageIn(file, offset, "LOG_GAP", message);
     }
 
+    // An old copy of the log before this one has brought back txns that a leader had truncated.
+    const hasEndedEarlier = log.previous > ZERO_ZXID && epochOf(log.previous) === epochOf(last);
+    if (this.#hasPassedSnapshot && hasEndedEarlier && log.previous < last) {
+      const message =
+        `log/${file.name} continues from ${formatZxid(log.previous)}, but the log before it goes ` +
+        `on to ${formatZxid(last)}. That log is an old copy, with discarded transactions.`;
+      throw damageIn(file, offset, "LOG_GAP", message);
+    }
+
     // A file is synced before the next one begins, so an earlier file once had its header.
     if (this.#headlessFile !== null) throw lostHeader(this.#headlessFile);
   }
@@ -367,18 +383,6 @@ export class LogReplay {
           "The leader has asked this server to truncate its log, but the log already ends " +
           "before the requested zxid.",
         data: { code: "TRUNC_BEYOND_LOG", asked: formatZxid(limit), last },
-      });
-    }
-
-    if (this.#digest !== null && this.#fuzzyUpTo > this.#lastZxid) {
-      logger({
-        level: "warn",
-        message:
-          "The snapshot contains parts of transactions that are missing from the log. The log " +
-          "has lost its end, or was copied before the snapshot. As a follower, this server gets " +
-          "those transactions again. If it runs alone or is elected, clients may see incomplete " +
-          "transactions: in that case, use the files of another server or of a backup.",
-        data: { code: "SNAPSHOT_AHEAD_OF_LOG", log: last, snapshot: formatZxid(this.#fuzzyUpTo) },
       });
     }
   }
