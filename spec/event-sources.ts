@@ -51,6 +51,7 @@ export const PEER_EVENTS: Sources<PeerEvent> = {
   SETTLED: "disk",
   LOG_APPENDED: "disk",
   ELECTED: "inside",
+  ENSEMBLE_FOUND: "wire",
   LEADER_MISSED: "clock",
   LEADER_CONNECTED: "wire",
   LEADER_CONNECT_FAILED: "wire",

@@ -46,6 +46,7 @@ export class TestRoleServices {
       configText: "",
       membership: FIXED_MEMBERSHIP,
       identity: null,
+      secret: null,
       history: null,
       limits: {
         tickTimeMs: 2000,

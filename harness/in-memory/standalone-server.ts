@@ -161,6 +161,7 @@ export class StandaloneServer implements Upstream {
       environment: this.time,
       stopwatch: () => this.stopwatch(),
       cryptography: simCryptography,
+      generatedSecret: () => ({ key: null, isForNewSessions: false }),
       logger: (logMessage) => this.logMessages.push(logMessage),
       config: settings,
       counters: this.counters,

@@ -234,7 +234,8 @@ function checkRefusals(servers: readonly Observation[], served: History | null):
     const areOfOneLine = contents.every(
       (it) => it.line === contents[0]!.line || it.atMost === EMPTY,
     );
-    const couldLead = (leader: Content) => servers.every((server) => mustFollow(server, leader));
+    const couldLead = (leader: Content) =>
+      hasElectorate(leader, servers) && servers.every((server) => mustFollow(server, leader));
     if (areOfOneLine && contents.some(couldLead)) {
       throw new Violation("NoNeedlessRefusal", "nobody serves, but all could follow one server");
     }
@@ -250,6 +251,15 @@ function checkRefusals(servers: readonly Observation[], served: History | null):
       throw new Violation("NoNeedlessRefusal", details);
     }
   }
+}
+
+/** An empty server may have lost writes if the leader's files name it as one of three voters. */
+function hasElectorate({ voters }: Content, servers: readonly Observation[]): boolean {
+  const isEmptied = ({ id, content }: Observation) =>
+    content.atMost === EMPTY && content.ensemble === null && voters.includes(id);
+
+  const electorate = servers.filter((server) => voters.length <= 2 || !isEmptied(server));
+  return isQuorum(electorate, servers);
 }
 
 function hasReasonToRefuse(

@@ -35,6 +35,8 @@ type Selection = keyof typeof SELECTIONS;
 const isSelected = (selection: Selection) => (file: FileName) =>
   SELECTIONS[selection].test(file.name);
 
+const isEpochFile = ({ name }: FileName): boolean => name.includes("Epoch");
+
 function anySelection({ random }: Installation): Selection {
   return random.pick(["all files", ...(Object.keys(SELECTIONS) as Selection[])]);
 }
@@ -307,6 +309,59 @@ async function goOnFromCopy(installation: Installation, hosts: readonly Host[], 
   for (const host of hosts) installation.touch(host, { line });
 }
 
+/**
+ * One member misses writes, a second is down, and the third returns without its data. The first and
+ * the third are a quorum, and must wait all the same.
+ */
+async function replaceDiskDuringOutage(installation: Installation): Promise<void> {
+  const { random, members, config } = installation;
+  const [behind, absent, emptied] = random.shuffled(members) as [Host, Host, Host];
+
+  // A member that was just touched may not have served, and then knows nothing of the others.
+  await installation.write(1);
+  installation.note(`stop ${behind.id}, write, and stop the others`);
+  await installation.stop([behind]);
+  await installation.write(random.pick([1, 30]));
+  await installation.stop(members);
+
+  const keepsEpochFiles = random.chance(0.3);
+  installation.note(`empty ${emptied.id}${keepsEpochFiles ? ", except for its epoch files" : ""}`);
+  const epochFiles = readAll(emptied, emptied.files().filter(isEpochFile));
+  installation.wipe(emptied);
+  if (keepsEpochFiles) {
+    for (const file of epochFiles) emptied.put(file);
+    installation.touch(emptied, { kind: "damaged" });
+  }
+
+  const present = random.shuffled([behind, emptied]);
+  installation.note(`start ${ids(present)}`);
+  for (const host of present) {
+    host.start(config);
+    await installation.site.sleep(random.pick([0, 1000]));
+  }
+  await installation.untilSettled(present);
+
+  if ((await behind.serves()) || (await emptied.serves())) {
+    throw new Violation("EmptiedServerHasNoVote", `${ids(present)} serve without ${absent.id}`);
+  }
+  if (keepsEpochFiles) return;
+
+  if (!emptied.output.includes("zoetrope force-new-ensemble")) {
+    throw new Violation("AdviceHelps", `server ${emptied.id} names no command`);
+  }
+  if (random.chance(0.7)) return;
+
+  installation.note(`give up ${absent.id}, as advised`);
+  await installation.stop(present);
+  installation.wipe(absent);
+  required(await installation.forceNewEnsemble(behind, config));
+  for (const host of present) host.start(config);
+  await installation.untilSettled(present);
+
+  if (!(await emptied.serves())) throw new Violation("AdviceHelps", `${ids(present)} do not serve`);
+  await installation.bringUp();
+}
+
 // ---- the procedures
 
 export const PROCEDURES: readonly Procedure[] = [
@@ -467,6 +522,15 @@ export const PROCEDURES: readonly Procedure[] = [
       await installation.stop(hosts);
       for (const host of hosts) installation.wipe(host);
     },
+  },
+  {
+    name: "replace a disk during an outage",
+    isMistake: true,
+    weight: 3,
+    needsCommands: true,
+    isPossible: (installation) =>
+      installation.isForgetful && isAtRest(installation) && installation.members.length === 3,
+    run: replaceDiskDuringOutage,
   },
   {
     name: "remove the files of a running server",

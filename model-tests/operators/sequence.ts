@@ -41,6 +41,8 @@ export function settingsOf(seed: number): string[] {
     "syncLimit=5",
     "preAllocSize=16",
     `maxSessionTimeout=${HOLDER_TIMEOUT_MS}`,
+    // The lock's holder must be able to resume its session, also on a copy without the secret.
+    "zoetrope.apacheSessionPasswords=true",
     ...(random.chance(0.4) ? ["snapCount=20"] : []),
     ...(random.chance(0.4) ? ["commitLogCount=2"] : []),
     // With its usual pause, the scrubber must notice removed files from its listings.

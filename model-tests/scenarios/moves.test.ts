@@ -21,8 +21,11 @@ import type { SimServer } from "../../src/testing/host/sim-server.ts";
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
 const SEED = Number(process.env["TEST_SEED"] ?? 1);
 
+/** What the servers have told the clients, by session. */
+const passwords = new Map<bigint, Buffer | null>([[0n, Buffer.alloc(16)]]);
+
 const greeting = (sessionId: bigint, lastZxidSeen = 0) =>
-  connectFrame({ sessionId, lastZxidSeen, timeOut: 40_000 });
+  connectFrame({ sessionId, passwd: passwords.get(sessionId)!, lastZxidSeen, timeOut: 40_000 });
 
 /** A connection that its client never closes, as if the FIN were lost. */
 async function dial(ensemble: ScenarioEnsemble, { name }: SimServer) {
@@ -44,8 +47,12 @@ async function dial(ensemble: ScenarioEnsemble, { name }: SimServer) {
 }
 
 const headerOf = (reply: Buffer | undefined) => replyIn(reply!);
-const sessionIn = ([response]: Buffer[]) =>
-  ConnectResponse.read(new JuteReader(response!)).sessionId;
+
+function sessionIn([response]: Buffer[]): SessionId {
+  const { sessionId, passwd } = ConnectResponse.read(new JuteReader(response!));
+  if (sessionId !== 0n) passwords.set(sessionId, passwd);
+  return sessionId as SessionId;
+}
 
 async function startEnsemble(seed: number, settings = ""): Promise<ScenarioEnsemble> {
   const config = `preAllocSize=64\nobserverMasterPort=2191\n${settings}`;

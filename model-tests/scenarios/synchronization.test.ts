@@ -449,7 +449,11 @@ test.for([
     const reaches = async ({ server }: SimServer, ...states: PeerStateName[]) =>
       await ensemble.until(() => states.some((state) => server!.member.peer.matches(state)), 5000);
 
-    start(s2, s3, s4, s5);
+    // Server 1 joins, which gives it a vote, and stops before the first txn.
+    start(s1, s2, s3, s4, s5);
+    await serving(ensemble, [s1, s2, s3, s4, s5], 5000);
+    crash(s1);
+
     const zk = ensemble.client({ servers: "s5:2181" });
     await reaches(s5, "leading.broadcast");
     await ensemble.get(zk.create("/kept", null));
@@ -506,8 +510,12 @@ test("a new server that has never seen a commit gives up a txn, so that a bare q
   const reaches = (id: number, state: PeerStateName) =>
     ensemble.until(() => ensemble.server(id).server!.member.peer.matches(state), 5000);
 
+  // Server 1 joins, which gives it a vote, and stops before the first txn.
+  start(1, 2, 3, 4, 5);
+  await serving(ensemble, servers(1, 2, 3, 4, 5), 5000);
+  crash(1);
+
   // Only server 5 logs a create.
-  start(2, 3, 4, 5);
   const zk = ensemble.client({ servers: "s5:2181" });
   await reaches(5, "leading.broadcast");
   await ensemble.get(zk.create("/kept", null));

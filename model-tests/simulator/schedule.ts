@@ -94,6 +94,7 @@ export const FEATURES: Readonly<Record<string, readonly [share: number, ...setti
     "connection_throttle_drop_decrease=0.1",
     "connection_throttle_weight_enabled=true",
   ],
+  "a secret for sessions": [0.8, "zoetrope.apacheSessionPasswords=false"],
 };
 
 /** The checks that may follow when all servers serve again, in this order (endings.ts). */

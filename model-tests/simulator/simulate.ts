@@ -179,6 +179,7 @@ class Simulation {
         "preAllocSize=8",
         "4lw.commands.whitelist=*",
         SUPER_SETTING,
+        "zoetrope.apacheSessionPasswords=true",
         "znode.container.checkIntervalMs=400",
         "znode.container.maxPerMinute=1000000",
         ...(hasReconfigs(operations) ? ["reconfigEnabled=true", "standaloneEnabled=false"] : []),

@@ -129,9 +129,14 @@ class Player {
       observers: this.#observers,
       listed: this.#listed ?? this.#servers + this.#observers,
       tickTimeMs: 500,
-      // The transcripts show Zab as Apache ZooKeeper speaks it. Heartbeats would draw delays from
-      // the same seed.
-      config: ["preAllocSize=64", "zoetrope.suspectAfter=0", ...this.#config].join("\n"),
+      // The transcripts show Zab as Apache ZooKeeper speaks it. Heartbeats and the session
+      // secret would draw delays from the same seed.
+      config: [
+        "preAllocSize=64",
+        "zoetrope.suspectAfter=0",
+        "zoetrope.apacheSessionPasswords=true",
+        ...this.#config,
+      ].join("\n"),
       network: { minDelayMs: 1, maxDelayMs: 1 },
       disk: { minDelayMs: 1, maxDelayMs: 1 },
       observed: this.#recorder.observed,

@@ -305,6 +305,11 @@ export const electionMachine = setup({
         broadcastProposal,
       ],
       on: {
+        LOOK: {
+          target: "looking",
+          reenter: true,
+          description: "This server has given up its vote, so what it has counted is void.",
+        },
         APPOINTED: {
           target: "settled",
           description: "Votes have not decided the election, but heartbeats show who can lead.",

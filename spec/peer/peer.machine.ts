@@ -21,6 +21,7 @@ import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
+import { NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import {
@@ -47,6 +48,12 @@ const takeSettled = peerSetup.assign(({ event }) =>
 
 const countBriefRoles = peerSetup.assign({
   briefRoles: ({ context, event }) => briefRolesAfter(context, event),
+});
+
+const rememberEnsemble = peerSetup.assign(({ event }) => {
+  if (event.type !== "ENSEMBLE_FOUND") return {};
+
+  return { knownEnsemble: event.hasLeader ? "withLeader" : "withoutLeader" };
 });
 
 const rootState = peerSetup.createStateConfig({
@@ -78,6 +85,8 @@ const rootState = peerSetup.createStateConfig({
             params: ({ event }) => ({ code: 1, reason: `OTHER_ENSEMBLE: ${event.message}` }),
           },
         },
+        // The sender may not repeat its vote before two empty servers have elected a leader.
+        ENSEMBLE_FOUND: { actions: rememberEnsemble },
         // The connection of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
@@ -94,6 +103,29 @@ const rootState = peerSetup.createStateConfig({
       on: {
         RECOVERED: { target: "looking", actions: takeRecovered },
         // The election can be undone while the repair runs.
+        LEADER_LOST: {},
+      },
+    },
+
+    // Without the record on disk, a crash during synchronization would leave a server that is no
+    // longer empty, and votes with the beginning of a history.
+    revokingVote: {
+      description:
+        "This server is empty, but may have acknowledged txns. " +
+        "It stores that it has no vote until it has a leader's history.",
+      entry: [
+        assign({ currentEpoch: NO_EPOCH }),
+        // The election must count no further vote while the disk works.
+        { type: "election.start", params: { zxid: NO_ZXID, currentEpoch: NO_EPOCH } },
+        {
+          type: "vote.revoke",
+          params: ({ context }) => ({ hasLeader: context.knownEnsemble === "withLeader" }),
+        },
+      ],
+      on: {
+        CURRENT_EPOCH_WRITTEN: "looking",
+        // The next election finds that leader again.
+        ELECTED: {},
         LEADER_LOST: {},
       },
     },
@@ -126,6 +158,11 @@ const rootState = peerSetup.createStateConfig({
       // may truncate. So logged but uncommitted txns are applied only when the election is over.
       exit: "uncommitted.apply",
       initial: "voting",
+      always: {
+        guard: "isEmptyButNotNew",
+        target: "revokingVote",
+        description: "Its vote could elect a server that lacks acknowledged writes.",
+      },
       on: {
         ELECTED: [
           {
@@ -145,6 +182,7 @@ const rootState = peerSetup.createStateConfig({
           },
           { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
         ],
+        ENSEMBLE_FOUND: { actions: rememberEnsemble },
         // The connections of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},

@@ -65,6 +65,12 @@ export interface PeerContext extends PeerInput {
   /** How many roles in a row have ended within `BRIEF_ROLE_MS` of the start of their election. */
   readonly briefRoles: number;
 
+  /**
+   * Whether another server has shown that the ensemble has served with this one as a voter, and
+   * whether that server had a leader. It matters only to an empty server.
+   */
+  readonly knownEnsemble: "none" | "withLeader" | "withoutLeader";
+
   /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
 
@@ -134,6 +140,8 @@ export type PeerEvent =
    * so this server must follow even if it is listed as an observer.
    */
   | { readonly type: "ELECTED"; readonly leader: ServerId; readonly countsOnSelf?: true }
+  /** A vote has shown that the ensemble has served with this server as a voter (identity.ts). */
+  | { readonly type: "ENSEMBLE_FOUND"; readonly hasLeader: boolean }
   /**
    * No leader has been found for a long time, and everything in this server's tree is committed. It
    * is sent only with readonlymode.enabled.
@@ -207,6 +215,8 @@ export type PeerEffect =
   | { readonly type: "storage.repair" }
   | { readonly type: "acceptedEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "currentEpoch.write"; readonly epoch: Epoch }
+  /** Stores NO_EPOCH as currentEpoch, and tells the operator. CURRENT_EPOCH_WRITTEN follows. */
+  | { readonly type: "vote.revoke"; readonly hasLeader: boolean }
   | { readonly type: "log.truncate"; readonly zxid: Zxid }
   | { readonly type: "snapshot.receive"; readonly zxid: Zxid }
   | { readonly type: "snapshot.take"; readonly zxid: Zxid }
@@ -396,6 +406,11 @@ export const peerSetup = setup({
     // After recovery, election and the end of a role
     isStandalone: ({ context }) => context.standalone,
     filesAreDamaged: ({ context }) => context.damaged,
+    isEmptyButNotNew: ({ context }) =>
+      context.knownEnsemble !== "none" &&
+      context.kind === "participant" &&
+      context.currentEpoch === 0 &&
+      context.lastZxid === ZERO_ZXID,
     treeMayDifferFromDisk: ({ context }) => context.treeInDoubt,
     mustBackOff: ({ context, event }) =>
       context.cannotListen || BACKOFF_MS[briefRolesAfter(context, event)]! > 0,
@@ -470,6 +485,7 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   treeInDoubt: false,
   damaged: false,
   briefRoles: 0,
+  knownEnsemble: "none",
   connectAttempts: 0,
   cannotListen: false,
   joined: [],

@@ -211,11 +211,12 @@ function logEpoch({ lastZxid }: RecoveryContext): Epoch {
 function isHistoryLost(context: RecoveryContext): boolean {
   if (context.origin === "repair") return true;
 
-  // With `initialize` or `db.autocreate`, the operator declares that an empty disk can be trusted.
-  const trustsEmptyDisk = !context.epochFiles || context.initialize || context.autoCreate;
+  // With `db.autocreate`, a server without txns is new until the peer chart learns otherwise.
+  const mayBeNew = context.autoCreate && context.lastZxid <= ZERO_ZXID;
+  const isTrusted = !context.epochFiles || context.initialize || mayBeNew;
   const cameBackEmpty = context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH;
 
-  return cameBackEmpty && !trustsEmptyDisk;
+  return cameBackEmpty && !isTrusted;
 }
 
 /** The latest epoch that this server may have promised; null if neither file tells. */
@@ -390,6 +391,14 @@ export function currentLost(context: RecoveryContext): StorageFailure {
   return failure("BAD_EPOCH_FILE", "snap/currentEpoch", message);
 }
 
+/** Somebody has removed the snapshots and logs of a member, and left its epoch files. */
+export function filesRemoved({ currentEpoch }: RecoveryContext): StorageFailure {
+  const message =
+    `There is no snapshot, but snap/currentEpoch says that this server had the data of epoch ` +
+    `${currentEpoch}. To begin with an empty ensemble, remove all files of every server.`;
+  return failure("NO_VALID_SNAPSHOT", "snap", message);
+}
+
 export const recoverySetup = setup({
   types: {
     context: {} as RecoveryContext,
@@ -451,6 +460,12 @@ export const recoverySetup = setup({
       context.currentEpoch === null &&
       context.unfinishedEpoch === null &&
       requiredAcceptedEpoch(context) > logEpoch(context),
+
+    hasOnlyEpochFiles: ({ context }) =>
+      !context.hasSnapshot &&
+      !context.initialize &&
+      context.lastZxid === ZERO_ZXID &&
+      (context.currentEpoch ?? 0) > 0,
 
     isLogAheadWithoutReason: ({ context }) => {
       const stored = storedCurrentEpoch(context);

@@ -27,6 +27,7 @@ import {
   currentAhead,
   currentLost,
   epochBehind,
+  filesRemoved,
   logTooShort,
   logWithoutSnapshot,
   noSnapshot,
@@ -340,6 +341,14 @@ export const recoveryMachine = recoverySetup.createMachine({
               actions: assign({ damage: UNFINISHED_REPAIR }),
             },
             { guard: "isDamaged", target: "#recovery.damaged" },
+            {
+              description:
+                "The server has had a history, and has no file of it. " +
+                "With its epoch, an empty tree could win an election.",
+              guard: "hasOnlyEpochFiles",
+              target: "#recovery.damaged",
+              actions: assign({ damage: ({ context }) => filesRemoved(context) }),
+            },
             {
               description:
                 "currentEpoch names an epoch that was never accepted. " +

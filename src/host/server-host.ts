@@ -128,9 +128,9 @@ function logStart(config: ServerConfig, logger: Logger): void {
   const data = { server: config.serverId, voters, config: config.source, pid: process.pid };
   logger({ level: "info", message: `Zoetrope ${PRODUCT_VERSION} starts`, data });
 
-  if (config.sessionSecret === null) {
+  if (config.apacheSessionPasswords && config.sessionSecret === null) {
     const message =
-      "Without zoetrope.sessionSecretFile, any client can take over any session, " +
+      "With zoetrope.apacheSessionPasswords, any client can take over any session, " +
       "as in Apache ZooKeeper.";
     logger({ level: "info", message });
   }

@@ -4,7 +4,7 @@
  * implements. Nearly everything is a function that is evaluated on request, so that a view costs
  * nothing while nobody asks.
  */
-import { makeZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
+import { makeZxid, NO_EPOCH, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { ChartTrace, ChartWatcher } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment } from "../common/io/environment.ts";
@@ -20,6 +20,7 @@ import type {
   WatchesView,
 } from "./admin/view.ts";
 import { Authentication } from "./auth/authentication.ts";
+import { ADVICE_FOR_EMPTY_SERVER, EMPTY_SERVER } from "./config/operator-advice.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
@@ -174,6 +175,11 @@ function troublesOf({ storage, member, database }: Server): string[] {
   const troubles = [...storage.health.troubles, ...member.identity.troubles];
   if (member.peer.hasTag("established") && database.agreement.hasDissent) {
     troubles.push("Its tree differs from its leader's.");
+  }
+
+  const { currentEpoch, knownEnsemble } = member.peer.context;
+  if (currentEpoch === NO_EPOCH && knownEnsemble !== "none" && storage.health.damage === null) {
+    troubles.push(EMPTY_SERVER, ADVICE_FOR_EMPTY_SERVER);
   }
   return troubles;
 }

@@ -190,6 +190,7 @@ export class Server implements OperatedServer {
       counters: this.counters,
       audit: this.#audit,
       maxSessions: options.maxSessions,
+      generatedSecret: () => this.member.secret,
       fourLetterWord: (word, rest) => {
         words ??= new FourLetterWords(this);
         return words.pieces(word, rest);
@@ -244,6 +245,7 @@ export class Server implements OperatedServer {
       storage: this.storage,
       replica: this.replica,
       prepareSlice: this.#prepareSlice,
+      cryptography: options.cryptography,
       counters: this.counters,
       timers,
       newSocket: (owner) => this.#newSocket(owner),

@@ -31,6 +31,8 @@ export function memberConfig(
     ["standaloneEnabled", "false"],
     ["4lw.commands.whitelist", "*"],
     ["admin.enableServer", "false"],
+    // A test can then end a session of which it knows only the id.
+    ["zoetrope.apacheSessionPasswords", "true"],
     // There is no need to preallocate files in memory.
     ["preAllocSize", "1"],
     // Few tests last as long as the scrubber's usual pause.

@@ -114,13 +114,11 @@ describe.skipIf(!installed)("Kubernetes (needs conda-forge)", () => {
     await succeeds(tryToApply(manifest));
   });
 
-  test("the notes warn until sessions have a secret and empty servers do not vote", async () => {
-    const sessions = { secret: "a" };
+  test("the notes warn if new servers may not vote, but not after an upgrade", async () => {
     const settings = { "db.autocreate": false };
 
-    expect(await succeeds(install("e", {}))).toContain("WARNING: sessions.secret is not set");
-    expect(await succeeds(install("e", { sessions }))).toContain("an empty volume votes");
-    expect(await succeeds(install("e", { sessions, settings }))).not.toContain("WARNING");
+    expect(await succeeds(install("e", { settings }))).toContain("no server may vote");
+    expect(await succeeds(install("e", { settings }))).not.toContain("WARNING");
   });
 
   test("an upgrade cannot go to one server", async () => {

@@ -93,9 +93,8 @@ describe.skipIf(!hasHelm)("the Helm chart (needs conda-forge)", () => {
     expect(await after(4)).not.toContain("Clients without TLS");
   });
 
-  test("the notes warn of empty voters, until the page's advice is followed", async () => {
-    expect(await notes()).toContain("an empty volume votes");
-    expect(await notes(...upgradesOnPage("Lost volumes"))).not.toContain("an empty volume votes");
+  test("the default values need no warning", async () => {
+    expect(await notes()).not.toContain("WARNING");
   });
 
   test("the notes tell if a setting undoes another value", async () => {

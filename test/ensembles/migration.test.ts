@@ -64,6 +64,10 @@ test.skipIf(!isInstalled)(
     };
 
     await move("zoetrope");
+
+    // The writer's session is older than the secret, so it survives.
+    const back = await zoetrope("check-migration", "--back", ensemble.addresses);
+    expect(back.output).toContain("SESSIONS WILL END");
     await move("apache", "--back");
     const [told] = await writer.say("", /\d+ writes, .*/);
     expect(told, ensemble.logs).toMatch(/^[1-9]\d\d+ writes, 0 missing, session kept$/);

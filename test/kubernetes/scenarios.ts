@@ -139,7 +139,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
     await kubectl(`patch statefulset ${release.name} --patch={"spec":{"minReadySeconds":40}}`);
     await underLoad(release, "an upgrade that waits for the cache after each pod", async () => {
-      await release.change(upgradesOnPage("Lost volumes")[0]!);
+      await release.change("--set=settings.maxClientCnxns=200");
       await release.untilSettled(3);
     });
   },
@@ -148,9 +148,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     await release.upgrade({});
     await release.untilSettled(3);
 
-    await underLoad(release, "db.autocreate=false, and growing with it", async () => {
-      await release.change(upgradesOnPage("Lost volumes")[0]!);
-      await release.untilSettled(3);
+    await underLoad(release, "growing from three to five", async () => {
       await release.change("--set=servers=5");
       await release.untilSettled(5);
     });

@@ -50,8 +50,8 @@ superUser:
 
 sessions:
   # The name of a Secret with the key `session-secret`, from which the passwords of sessions are
-  # derived. Without it, the passwords follow from the sessions' ids, as in Apache ZooKeeper. Adding
-  # the secret later ends no session. Changing or removing it ends those that were created with it.
+  # derived. Without it, the ensemble generates a secret. Adding the Secret later ends no session.
+  # Changing or removing it ends those that were created with it.
   secret: ""
 
 monitoring:
@@ -81,9 +81,6 @@ diagnosticMode:
 
 # More lines of zoo.cfg, such as `maxClientCnxns: 200`. They replace the chart's own. A value
 # cannot contain blanks, except after the commas of a list.
-#
-# Once the ensemble has started for the first time, add `db.autocreate: false`. Otherwise the loss of
-# volumes can lose writes: see "Lost volumes" in deploy/README.md.
 settings: {}
 
 # Lets other pods reach only the ports for clients and metrics. This closes the ports between the

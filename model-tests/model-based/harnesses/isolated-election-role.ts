@@ -67,6 +67,7 @@ export class IsolatedElectionRole {
       history: { ignores: () => false },
       identity: { id: null, refuses: () => false },
       role: () => this.role,
+      ensembleFound: () => {},
       beatMs: 100,
       peerAppeared: () => {},
     });

@@ -47,11 +47,26 @@ export function peerAlphabet(
 
     const hasRole = snapshot.hasTag("hasRole");
     return listedIn(snapshot).flatMap((type) => {
+      if (type === "ENSEMBLE_FOUND") return findsEnsemble(snapshot, variant);
+
       // Without a role there is no link that could break.
       if (type === "LEADER_LOST" && !hasRole) return [{ type, reason: OUTVOTED }];
       return payloads(type, context, variant);
     });
   };
+}
+
+/** An empty voter of three hears once of its ensemble, before it has accepted an epoch. */
+function findsEnsemble(
+  snapshot: AnyMachineSnapshot,
+  { voters, self, disk }: PeerVariant,
+): EventObject[] {
+  const { knownEnsemble, acceptedEpoch, lastZxid } = snapshot.context as PeerContext;
+  const isEmpty = disk.txns === 0 && acceptedEpoch === 0 && lastZxid === 0;
+  const isOneOfThree = voters.length > 2 && voters.includes(self);
+  if (!isEmpty || !isOneOfThree || knownEnsemble !== "none") return [];
+
+  return [{ type: "ENSEMBLE_FOUND", hasLeader: false } as EventObject];
 }
 
 /** The events of one type that are worth trying in this context; there may be none. */
@@ -82,6 +97,9 @@ function payloads(
     case "ACCEPTED_EPOCH_WRITTEN":
       return newEpoch > acceptedEpoch ? [{ type, epoch: newEpoch } as EventObject] : [];
     case "CURRENT_EPOCH_WRITTEN":
+      if (currentEpoch === NO_EPOCH && newEpoch === 0) {
+        return [{ type, epoch: NO_EPOCH } as EventObject];
+      }
       return newEpoch > currentEpoch ? [{ type, epoch: newEpoch } as EventObject] : [];
     case "LOG_TRUNCATED":
       return context.treeInDoubt && mayTruncate(context, variant)

@@ -6,7 +6,14 @@
  */
 import type { EventObject } from "xstate";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
-import { makeZxid, type ServerId, type Vote, type Zxid } from "../../../spec/vocabulary.ts";
+import {
+  type Epoch,
+  makeZxid,
+  NO_EPOCH,
+  type ServerId,
+  type Vote,
+  type Zxid,
+} from "../../../spec/vocabulary.ts";
 import type { Effect } from "../../../src/common/io/inputs-and-effects.ts";
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import {
@@ -163,6 +170,9 @@ export class PeerHarness extends RecordingHarness {
       case "ELECTED":
         return this.#elect(event.leader);
 
+      case "ENSEMBLE_FOUND":
+        return this.#showEnsemble();
+
       case "TREE_DIFFERS":
       case "EPOCH_OVERTAKEN":
       case "DISK_UNUSABLE":
@@ -251,6 +261,9 @@ export class PeerHarness extends RecordingHarness {
       case "acceptedEpoch.write":
       case "currentEpoch.write":
         this.#epochWanted = effect["epoch"] as number;
+        return [];
+      case "vote.revoke":
+        this.#epochWanted = NO_EPOCH;
         return [];
       case "log.truncate":
         return [`recovery start ${effect["zxid"]}`];
@@ -443,6 +456,8 @@ export class PeerHarness extends RecordingHarness {
       this.#readOutputs();
     }
 
+    if (chart.matches("settled")) return "the election has ended, and no other one has begun";
+
     const { round, initialVote } = chart.context;
     const { self } = this.#variant;
     const voters = this.#variant.voters.filter((id) => id !== self);
@@ -478,6 +493,14 @@ export class PeerHarness extends RecordingHarness {
       if (!hasEnded()) this.#notify(from, vote, "LOOKING");
     }
     return hasEnded() ? null : "the other servers' votes do not arrive";
+  }
+
+  /** Another voter votes with a txn of an epoch that this server knows nothing of. */
+  #showEnsemble(): string | null {
+    const from = Math.max(...this.#variant.voters) as ServerId;
+    const vote = { leader: from, zxid: makeZxid(1, 1), peerEpoch: 1 as Epoch, electionEpoch: 1 };
+    this.#notify(from, vote, "LOOKING");
+    return this.#hasReceived("ENSEMBLE_FOUND") ? null : "the other server's vote does not arrive";
   }
 
   /** Tells the server that the txn of a reconfig to these voters was applied. */
@@ -628,7 +651,7 @@ function sentPacket(effect: ChartEffect, self: number): string {
   data.writeInt32BE(0x10000, 8);
   return (
     `${packet} ${makeZxid(epoch, 0)} ` +
-    `${data.toString("hex")}${Buffer.from("\n#ensemble=none").toString("hex")}`
+    `${data.toString("hex")}${Buffer.from("\n#secret=none\n#ensemble=none").toString("hex")}`
   );
 }
 
@@ -644,6 +667,7 @@ function configOf(variant: PeerVariant): string[] {
     "dataDir=/data",
     "clientPort=2181",
     "readonlymode.enabled=true",
+    "zoetrope.apacheSessionPasswords=true",
   ];
   lines.push("preAllocSize=64");
   if (standalone) return lines;

@@ -30,6 +30,12 @@ export interface ZabBounds {
   /** Whether these servers return with a damaged log instead, and repair themselves. */
   readonly repairs?: true;
 
+  /**
+   * Whether an empty server takes itself for a new one (`db.autocreate`), until it learns from the
+   * first vote of another server that it is not. It then joins only a leader that a quorum names.
+   */
+  readonly seemsNew?: true;
+
   /** The highest epoch that a leader may start. */
   readonly epochs: number;
 
@@ -57,6 +63,10 @@ export interface ZabBounds {
   /** Only set if the configuration changes during the run. */
   readonly membership?: MembershipBounds;
 }
+
+/** The setting `db.autocreate` of the servers. */
+export const autoCreates = ({ repairs, seemsNew }: ZabBounds): boolean =>
+  repairs ?? seemsNew ?? false;
 
 /** The configurations in a search of reconfiguration. Servers are named by their ids, from 1. */
 export interface MembershipBounds {

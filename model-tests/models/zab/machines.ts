@@ -94,6 +94,9 @@ export interface ServerInfo {
   /** The leader it wants to connect to; -1: none. */
   readonly connectingTo: number;
 
+  /** The server that it has elected, which may be itself; -1 if it has no role. */
+  readonly leader: number;
+
   readonly vote: { readonly epoch: number; readonly zxid: number };
 
   /**
@@ -459,6 +462,7 @@ export class ZabMachines {
         path === "following.discovery.connecting" && context.leader !== null
           ? context.leader - 1
           : -1,
+      leader: context.leader === null ? -1 : context.leader - 1,
       vote: { epoch: context.currentEpoch, zxid: context.lastZxid },
       historyEpoch: path === "leading.synchronization" ? context.newEpoch : context.currentEpoch,
       acceptedEpoch: Math.max(

@@ -5,7 +5,7 @@
  * Servers are counted from 0, and a set of servers is a bit mask.
  */
 
-import { NO_ZXID } from "../../../spec/vocabulary.ts";
+import { NO_EPOCH, NO_ZXID } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../model-checker/model.ts";
 import type { ElectionSteps, Elections } from "./elections.ts";
 import { actionOf, type ZabBounds } from "./layout.ts";
@@ -91,10 +91,22 @@ export class Oracle implements Elections {
         continue;
       }
 
+      const needsWitnesses = this.#bounds.seemsNew && steps.info(server).vote.epoch === NO_EPOCH;
+      if (needsWitnesses && !this.#isNamedByQuorum(steps, leader)) continue;
+
       const next = steps.fresh();
       steps.elected(next, server, leader);
       steps.emit(next, actionOf("join", server, leader));
     }
+  }
+
+  /** In fast leader election, a server without a vote waits for this (`revealsRunningEnsemble`). */
+  #isNamedByQuorum(steps: ElectionSteps, leader: number): boolean {
+    let mask = 0;
+    for (let server = 0; server < this.#bounds.servers; server++) {
+      if (steps.info(server).leader === leader) mask |= 1 << server;
+    }
+    return steps.info(leader).quorumRule.quorums[mask] === true;
   }
 }
 

@@ -91,6 +91,9 @@ const DAMAGE: ZabBounds = {
   repairs: true,
 };
 
+/** A server returns empty with the default settings, and any server crashes. */
+const EMPTIED: Partial<ZabBounds> = { history: 1, epochs: 3, wipes: 1, seemsNew: true };
+
 const REPAIR_PROPERTIES: ZabProperties = {
   always: [...ALL_PROPERTIES.always.filter(({ id }) => id !== "I4"), REPAIR_INVARIANT],
   neverStep: [REPAIR_STEP_INVARIANT],
@@ -168,5 +171,6 @@ export const ZAB_SEARCHES: readonly Search[] = [
   servingSearch("all, two faults", { serving: 3, history: 1, breaks: 1, epochs: 4 }, 25),
   // A lost disk is outside Zab: a deeper search finds a lost txn (docs/evidence/models.md).
   servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
+  servingSearch("emptied server", EMPTIED, 60),
   search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),
 ];

@@ -379,7 +379,11 @@ export const ANNOTATIONS: Readonly<Record<string, Annotations>> = {
   peer: {
     givingUp: ["settling", "refusing", "failed"],
     checkedGuards: { quorumHasLogged: "/ commit the write" },
-    remarks: { "voting LEADER_MISSED": "(only with readonlymode.enabled)" },
+    remarks: {
+      "voting LEADER_MISSED": "(only with readonlymode.enabled)",
+      "looking ENSEMBLE_FOUND": "(it has served with this voter)",
+      MEMBERSHIP_CHANGED: "/ count by the new quorum",
+    },
   },
   login: { givingUp: ["closed"] },
   recovery: { givingUp: ["failed"] },

@@ -15,6 +15,7 @@ const member = (id: number, mode: string, more: Partial<Member> = {}): Member =>
   version: "3.8.0",
   mode,
   problem: null,
+  usesSecret: false,
   ...more,
 });
 const ours = { software: "Zoetrope" } as const;

@@ -87,6 +87,13 @@ function problemOfEnsemble({ members, listed }: Survey): string | null {
 
 /** What clients will notice while this server is replaced. */
 function remarksOn(next: Member, members: readonly Member[]): string[] {
+  if (next.software === "Zoetrope" && members.some(({ usesSecret }) => usesSecret)) {
+    return [
+      "SESSIONS WILL END: their passwords depend on a secret, which ZooKeeper cannot check. To " +
+        'keep them, first follow "Roll back" in docs/guide/move-from-zookeeper.md.',
+    ];
+  }
+
   const voters = members.filter(({ mode }) => mode !== "observer").length;
   if (next.mode !== "observer" && voters < 3) {
     return [

@@ -4,8 +4,10 @@
  * ordinary client session are used, so this works with Apache ZooKeeper's servers too.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { SessionId } from "../../../spec/vocabulary.ts";
 import { parseConnectString } from "../../client/connection/connect-string.ts";
 import { connect } from "../../client/index.ts";
+import { sessionPassword } from "../../common/protocol/session-password.ts";
 import { askFourLetterWord } from "../four-letter-query.ts";
 
 export type Software = "Zoetrope" | "ZooKeeper";
@@ -23,6 +25,8 @@ export interface Member {
   readonly mode: string | null;
   /** Why it is not caught up, as the end of a sentence that begins with its name; null if it is. */
   readonly problem: string | null;
+  /** Whether its new sessions have passwords that Apache ZooKeeper cannot check. */
+  readonly usesSecret: boolean;
 }
 
 export interface Survey {
@@ -65,7 +69,15 @@ interface Answer {
 async function askServer(host: string, port: number): Promise<Answer> {
   const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
   const unusable = (problem: string): Answer => ({
-    member: { address, id: null, software: null, version: null, mode: null, problem },
+    member: {
+      address,
+      id: null,
+      software: null,
+      version: null,
+      mode: null,
+      problem,
+      usesSecret: false,
+    },
     config: "",
   });
 
@@ -81,8 +93,8 @@ async function askServer(host: string, port: number): Promise<Answer> {
 
   const software = /^Zookeeper version: \S*-zoetrope-/m.test(text) ? "Zoetrope" : "ZooKeeper";
   const mode = /^Mode: (.+)$/m.exec(text)?.[1] ?? null;
-  const { id, config, problem } = await checkCaughtUp(address);
-  return { member: { address, id, software, version, mode, problem }, config };
+  const { config, ...session } = await checkCaughtUp(address);
+  return { member: { address, software, version, mode, ...session }, config };
 }
 
 /** Explains an answer to `srvr` that does not contain a version. */
@@ -104,15 +116,17 @@ function problemIn(answer: string): string {
  */
 async function checkCaughtUp(
   address: string,
-): Promise<{ id: number | null; config: string; problem: string | null }> {
+): Promise<Pick<Member, "id" | "problem" | "usesSecret"> & { config: string }> {
   const zk = connect(address, { sessionTimeoutMs: CATCH_UP_TIMEOUT_MS });
   let id: number | null = null;
+  let usesSecret = false;
   let config = "";
 
   const check = async (): Promise<string | null> => {
     await zk.connected();
     // A server puts the lowest byte of its id into the highest byte of the session ids it creates.
     id = Number((zk.sessionId >> 56n) & 0xffn);
+    usesSecret = !zk.sessionPassword.equals(sessionPassword(zk.sessionId as SessionId));
     await zk.sync("/");
     config = (await zk.getConfig()).data?.toString() ?? "";
     return null;
@@ -129,5 +143,5 @@ async function checkCaughtUp(
 
   // If the server does not answer the close either, the session is left to expire.
   await Promise.race([zk.close().catch(() => {}), sleep(CLOSE_TIMEOUT_MS)]);
-  return { id, config, problem };
+  return { id, config, problem, usesSecret };
 }

@@ -244,3 +244,13 @@ export function adviceToObeyFiles(paths: ServerPaths): string {
 /** The end of a sentence about a lack of file descriptors. */
 export const RAISE_FILE_LIMIT =
   "raise the limit of open files (ulimit -n, or LimitNOFILE in a unit of systemd)";
+
+export const EMPTY_SERVER =
+  "This server is empty, but its ensemble is not new. It may have lost writes that it had " +
+  "acknowledged, so it has no vote until it has copied the data from a leader.";
+
+/** The command is for the other servers, whose paths this one does not know. */
+export const ADVICE_FOR_EMPTY_SERVER =
+  "The other servers must elect that leader, so start those that are missing. Only if they will " +
+  "never run again, continue without the writes that only they have: stop all servers, run " +
+  "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, and start them.";

@@ -246,8 +246,13 @@ export interface AuthSettings {
   readonly saslServerSection: string;
   /** File with a line `user=password` for each client user, instead of a JAAS file. */
   readonly saslUsersFile: string | null;
-  /** File with the secret from which the passwords of sessions are derived. */
+  /** File with a secret for the passwords of sessions, in place of the one that is generated. */
   readonly sessionSecretFile: string | null;
+  /**
+   * Whether new sessions get Apache ZooKeeper's passwords, so that they survive a rollback to it.
+   * Any client can then take over any session. It has no effect with `zoetrope.sessionSecretFile`.
+   */
+  readonly apacheSessionPasswords: boolean;
   /** SASL users that bypass all ACLs. */
   readonly saslSuperUsers: readonly string[];
   /** Password of the SASL user "super". */

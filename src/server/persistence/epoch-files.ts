@@ -1,6 +1,6 @@
 /**
- * Reads and writes the files acceptedEpoch and currentEpoch, and the file with the id of the
- * ensemble. Recovery uses this class directly; a running server uses it through `EpochStore`.
+ * Reads and writes the files acceptedEpoch and currentEpoch, and those with the ensemble's id and
+ * secret. Recovery uses this class directly; a running server uses it through `EpochStore`.
  *
  * An epoch file holds one decimal number, and is replaced atomically (AtomicFileOutputStream): the
  * content is synced before the rename, and the directory after it. We add three things:
@@ -14,9 +14,17 @@
  *   waits for these writes.
  */
 import type { Identity } from "../../../spec/ensemble/identity.ts";
+import type { SessionSecret } from "../../../spec/ensemble/session-secret.ts";
 import { type Epoch, MAX_EPOCH, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { DiskClient } from "./disk-client.ts";
-import { decodeIdentity, encodeIdentity, IDENTITY_FILE } from "./identity-file.ts";
+import {
+  decodeIdentity,
+  decodeSecret,
+  encodeIdentity,
+  encodeSecret,
+  IDENTITY_FILE,
+  SECRET_FILE,
+} from "./identity-file.ts";
 import {
   failureOf,
   type Job,
@@ -70,6 +78,9 @@ export class EpochFiles {
   /** The id of the ensemble, as it will be after the pending writes. */
   identity: Identity | null = null;
 
+  /** The secret for the passwords of sessions, as it will be after the pending writes. */
+  secret: SessionSecret | null = null;
+
   readonly #disk: DiskClient;
   readonly #failed: (failure: StorageFailure) => void;
 
@@ -117,6 +128,17 @@ export class EpochFiles {
     this.#enqueue({
       files: [IDENTITY_FILE],
       bytes: encodeIdentity(identity),
+      done,
+      failed: this.#failed,
+    });
+  }
+
+  /** The secret is durable before any epoch that is written later. */
+  writeSecret(secret: SessionSecret, done: () => void): void {
+    this.secret = secret;
+    this.#enqueue({
+      files: [SECRET_FILE],
+      bytes: encodeSecret(secret),
       done,
       failed: this.#failed,
     });
@@ -205,6 +227,11 @@ export class EpochFiles {
 
     const bytes = yield* readOrEmpty(this.#disk, "snap", IDENTITY_FILE, MAX_FILE_BYTES);
     this.identity = decodeIdentity(bytes);
+  }
+
+  /** Sets `secret`, unless it is known. A read error must not make the server replace it. */
+  *readSecret(): Job {
+    this.secret ??= decodeSecret(yield* read(this.#disk, "snap", SECRET_FILE, 0, MAX_FILE_BYTES));
   }
 
   /**

@@ -4,11 +4,13 @@
  * - `acceptedEpoch`, the newest epoch that it has promised to follow;
  * - `currentEpoch`, the newest epoch whose leader it has synchronized with;
  * - the epoch metadata, a second line in the file currentEpoch (epoch-metadata.ts);
- * - the identity, which is the id of its ensemble.
+ * - the identity, which is the id of its ensemble;
+ * - the secret for the passwords of sessions, which a standalone server has too.
  *
  * Each write is answered by a fact once it is durable. `EpochFiles` does the work on the files.
  */
 import type { Identity } from "../../../spec/ensemble/identity.ts";
+import type { SessionSecret } from "../../../spec/ensemble/session-secret.ts";
 import { type Epoch, NO_EPOCH } from "../../../spec/vocabulary.ts";
 import type { EpochFiles } from "./epoch-files.ts";
 import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
@@ -98,5 +100,23 @@ export class EpochStore {
     if (!chart.isOpen) return;
 
     this.#files.writeIdentity(identity, () => report({ type: "IDENTITY_WRITTEN" }));
+  }
+
+  /** null before the recovery, or if there is none. */
+  get secret(): SessionSecret | null {
+    return this.#files.secret;
+  }
+
+  /** Answered by SECRET_WRITTEN. */
+  writeSecret(secret: SessionSecret): void {
+    const { chart, report } = this.#services;
+    if (!chart.isOpen) return;
+
+    // Later txns wait for this write. After a crash, no session must be left without its password.
+    this.#log.hold();
+    this.#files.writeSecret(secret, () => {
+      this.#log.release();
+      report({ type: "SECRET_WRITTEN" });
+    });
   }
 }

@@ -54,8 +54,11 @@ describe("a server that lost its history and received a leader's snapshot", () =
     expect(recoveredEpoch(server.restarted({ autoCreate: false }))).toBe(2);
   });
 
+  test("remembers this with db.autocreate too, because it is no longer empty", () => {
+    expect(recoveredEpoch(synchronized().restarted({ autoCreate: true }))).toBe(-1);
+  });
+
   test("can vote if the operator declares the data valid", () => {
-    expect(recoveredEpoch(synchronized().restarted({ autoCreate: true }))).toBe(1);
     const marked = synchronized();
     marked.disk.put("data", "initialize", Buffer.alloc(0));
     expect(recoveredEpoch(marked.restarted({ autoCreate: false }))).toBe(1);

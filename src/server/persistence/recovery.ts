@@ -55,7 +55,7 @@ import {
   snapshotName,
   snapshotsOf,
 } from "./file-names.ts";
-import { IDENTITY_FILE } from "./identity-file.ts";
+import { IDENTITY_FILE, SECRET_FILE } from "./identity-file.ts";
 import {
   DamageError,
   failureOf,
@@ -324,6 +324,8 @@ export class Recovery {
     // If a path is wrong, the server would overlook these files and start with a part of its
     // history.
     if (config.separateLogDir) refuseMisplacedFiles(snapFiles, logFiles);
+
+    if (this.#snapFileNames.has(SECRET_FILE)) yield* this.#options.epochs.readSecret();
 
     // A snapshot after the zxid of a TRUNC has txns that must go. It is not loaded, and it must be
     // removed, or the next start would bring them back.

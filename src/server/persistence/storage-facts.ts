@@ -62,6 +62,8 @@ export type StorageFact =
   | { readonly type: "EPOCH_METADATA_WRITTEN" }
   /** The id of the ensemble is durable. */
   | { readonly type: "IDENTITY_WRITTEN" }
+  /** The secret for the passwords of sessions is durable. */
+  | { readonly type: "SECRET_WRITTEN" }
   /** After `distrust`: the disk says that this server has no vote until it has been repaired. */
   | { readonly type: "VOTE_REVOKED" }
   /** The scrubber has found a damaged epoch file, and has written it again. */

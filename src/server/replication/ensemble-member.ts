@@ -12,6 +12,7 @@ import type { Epoch, ServerId, Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
+import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
 import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
@@ -43,6 +44,7 @@ import { Primary, type PrimaryOptions } from "./leader/primary.ts";
 import { PacketLink } from "./links/packet-link.ts";
 import { EnsembleIdentity } from "./membership/ensemble-identity.ts";
 import { type ConfigurationHistory, EnsembleMembership } from "./membership/ensemble-membership.ts";
+import { EnsembleSecret } from "./membership/ensemble-secret.ts";
 import { LiveReconfiguration } from "./membership/live-reconfiguration.ts";
 import { OwnPorts } from "./membership/own-ports.ts";
 import { ObservedServer } from "./observer/observed-server.ts";
@@ -60,6 +62,7 @@ export interface EnsembleMemberOptions {
   readonly prepareSlice: PrimaryOptions["slice"];
   readonly service: ClientService;
   readonly environment: Environment;
+  readonly cryptography: Cryptography;
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly timers: Timers;
@@ -95,6 +98,7 @@ export class EnsembleMember {
 
   readonly membership: EnsembleMembership;
   readonly identity: EnsembleIdentity;
+  readonly secret: EnsembleSecret;
   readonly roles: Peer["roles"];
   readonly observed: ObservedServer;
   readonly suspicion: Suspicion;
@@ -134,6 +138,12 @@ export class EnsembleMember {
       membership: this.membership,
       hasLeader: () => this.peer.hasTag("established"),
     });
+    this.secret = new EnsembleSecret({
+      ...options,
+      storage: options.storage.epochs,
+      membership: this.membership,
+      keepsSecret: (id) => this.#electionPort.keepsSecret(id),
+    });
     this.#history = new OwnHistory(options);
 
     this.ports = new OwnPorts({ ...options, membership: this.membership });
@@ -158,6 +168,7 @@ export class EnsembleMember {
       history: this.#history,
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "Only a member of an ensemble uses the election port."),
+      ensembleFound: (found) => this.#peer.ensembleFound(found),
       beatMs: beatMsOf(config),
       peerAppeared: (peer) => this.suspicion.sendHeartbeat(peer),
     });
@@ -493,6 +504,7 @@ export class EnsembleMember {
       },
       membership: this.#reconfiguration.forRoles,
       identity: this.identity,
+      secret: this.secret,
       history: this.#history,
       log: storage.log,
       storage,

@@ -164,6 +164,15 @@ export class Peer implements ReconfigurablePeer {
     }
   }
 
+  /** Another server has shown that the ensemble has served with this one as a voter. */
+  ensembleFound({ hasLeader }: { readonly hasLeader: boolean }): void {
+    // Nearly every vote shows that, so the chart is told only while the server may be empty.
+    const { chart } = this;
+    if (chart.context.currentEpoch === 0 && chart.accepts("ENSEMBLE_FOUND")) {
+      chart.send({ type: "ENSEMBLE_FOUND", hasLeader });
+    }
+  }
+
   /** Called every half tick. */
   tick(): void {
     const { log, state } = this.services;
@@ -267,6 +276,9 @@ export class Peer implements ReconfigurablePeer {
         return this.#settle();
       case "election.start":
         return this.#startElection(effect.zxid, effect.currentEpoch);
+      case "vote.revoke":
+        services.history?.voteRevoked(effect);
+        return services.storage.epochs.writeEpoch("currentEpoch", NO_EPOCH);
       case "readOnly.open":
         return this.#openReadOnly();
       case "readOnly.close":
@@ -462,19 +474,23 @@ export class Peer implements ReconfigurablePeer {
   // --- leaders and learners
 
   /**
-   * Records that this server has the initial history of the epoch. The ensemble's id and the
-   * deciding configurations are stored in the same step, so that a quorum that has the epoch has
-   * them too.
+   * Records that this server has the initial history of the epoch. The ensemble's id, its secret
+   * and the deciding configurations are stored in the same step, so that a quorum that has the
+   * epoch has them too.
    */
   #writeCurrentEpoch(epoch: Epoch): void {
-    const { identity, history, membership, storage } = this.services;
+    const { identity, secret, history, membership, storage } = this.services;
     const { leader } = this.roles;
 
     if (leader === null) {
+      const { connection } = learnerOf(this.roles);
       history?.accepted();
-      identity?.store(learnerOf(this.roles).connection.identity);
+      identity?.store(connection.identity);
+      secret?.store(connection.secret);
     } else {
-      identity?.propose(epoch, leader.identitiesOf(this.chart.context.epochAcked));
+      const { epochAcked } = this.chart.context;
+      identity?.propose(epoch, leader.identitiesOf(epochAcked));
+      secret?.choose(leader.secretsOf(epochAcked));
     }
 
     const epochMetadata = membership.epochMetadataFor(leader === null ? "learner" : "leader");
@@ -577,9 +593,11 @@ export class Peer implements ReconfigurablePeer {
       case "FOLLOWERINFO":
       case "OBSERVERINFO": {
         const configVersion = 0;
-        const identity = this.services.identity?.stored;
-        const lineage = this.services.history?.lineageAsLearner;
-        learner.connection.introduce(effect.packet, effect.epoch, configVersion, identity, lineage);
+        learner.connection.introduce(effect.packet, effect.epoch, configVersion, {
+          identity: this.services.identity?.stored,
+          lineage: this.services.history?.lineageAsLearner,
+          secret: this.services.secret?.stored,
+        });
         return;
       }
 
@@ -686,8 +704,9 @@ export class Peer implements ReconfigurablePeer {
 
   /** A standalone server works like a leader without learners: its own log is the quorum. */
   #openStandalone(): void {
-    const { self, quorum, log, state, clients } = this.services;
+    const { self, quorum, log, state, clients, secret } = this.services;
     state.setExact(true);
+    secret?.choose([]);
 
     const broadcast = new LeaderBroadcast(self, quorum, state.lastProcessed, {
       openedBy: "standalone",

@@ -2,10 +2,10 @@
  * The ids and passwords of client sessions. Whoever has a session's id and password can take the
  * session over or close it.
  *
- * In Apache ZooKeeper the password is a function of the id, which is public. With
- * `zoetrope.sessionSecretFile`, the password of a new session is an HMAC of its id instead. A mark
- * in the id says which of the two it has, so that older sessions stay valid, and no server needs to
- * store anything.
+ * In Apache ZooKeeper the password is a function of the id, which is public. Here it is an HMAC of
+ * the id, with a secret that the ensemble has generated or the operator has configured. A mark in
+ * the id says which kind of password a session has, so that older sessions stay valid when the kind
+ * changes, and no server needs to store a password.
  */
 import type { ServerId, SessionId } from "../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
@@ -20,16 +20,28 @@ const SERVER_ID_SHIFT = 56n;
 const CLOCK_SHIFT = 16n;
 const CLOCK_MASK = 0xff_ffff_ffffn;
 
+/** Whether a password is Apache's, or which secret it depends on. */
+export type PasswordKind = "apache" | "configured" | "generated";
+
 /**
- * The highest four bits of the clock in an id have this value if the session's password depends on
- * a secret. Apache's clock counts from the start of the machine, and would reach it after eleven
- * years.
+ * The highest four bits of the clock in an id have these values if the session's password depends
+ * on a secret. Apache's clock counts from the start of the machine, and would reach the first after
+ * eleven years.
  */
-const MARK = 0x5n << 52n;
+const MARKS = { configured: 0x5n << 52n, generated: 0x6n << 52n } as const;
 const MARK_BITS = 0xfn << 52n;
 
-function hasSecretPassword(id: bigint): boolean {
-  return (id & MARK_BITS) === MARK;
+export function passwordKindOf(id: bigint): PasswordKind {
+  const mark = id & MARK_BITS;
+  if (mark === MARKS.configured) return "configured";
+  return mark === MARKS.generated ? "generated" : "apache";
+}
+
+/** The secret that the ensemble has generated (spec/ensemble/session-secret.ts). */
+export interface GeneratedSecret {
+  /** null until this server has it. */
+  readonly key: string | null;
+  readonly isForNewSessions: boolean;
 }
 
 /**
@@ -38,13 +50,9 @@ function hasSecretPassword(id: bigint): boolean {
  * monotonic clock may show the same value after a restart.
  */
 export class SessionIds {
-  readonly #hasSecret: boolean;
   #next: bigint;
 
-  /** `hasSecret`: whether the passwords of these sessions depend on a secret. */
-  constructor(serverId: ServerId, environment: Environment, { hasSecret = false } = {}) {
-    this.#hasSecret = hasSecret;
-
+  constructor(serverId: ServerId, environment: Environment) {
     const clockBits = (BigInt(environment.wallMs()) & CLOCK_MASK) << CLOCK_SHIFT;
     const serverBits = BigInt(serverId) << SERVER_ID_SHIFT;
     const start = BigInt.asIntN(64, clockBits | serverBits);
@@ -55,12 +63,12 @@ export class SessionIds {
    * Returns a new id that `taken` does not contain; the clock may have been set back since earlier
    * ids were issued.
    */
-  next(taken: { has(id: SessionId): boolean }): SessionId {
+  next(taken: { has(id: SessionId): boolean }, kind: PasswordKind = "apache"): SessionId {
     for (;;) {
-      // The id must carry the mark exactly if there is a secret, whatever the clock says.
-      if (this.#hasSecret) {
-        this.#next = (this.#next & ~MARK_BITS) | MARK;
-      } else if (hasSecretPassword(this.#next)) {
+      // The id must carry the mark of its kind and no other, whatever the clock says.
+      if (kind !== "apache") {
+        this.#next = (this.#next & ~MARK_BITS) | MARKS[kind];
+      } else if (passwordKindOf(this.#next) !== "apache") {
         this.#next |= MARK_BITS;
       }
 
@@ -73,21 +81,36 @@ export class SessionIds {
 
 /** Computes the password of a session from its id. All servers with the same secret agree on it. */
 export class SessionPasswords {
-  readonly #secret: Buffer | null;
+  readonly #configured: string | null;
+  readonly #generated: () => GeneratedSecret;
   readonly #cryptography: Cryptography;
 
-  constructor(secret: string | null, cryptography: Cryptography) {
-    this.#secret = secret === null ? null : Buffer.from(secret, "latin1");
+  constructor(
+    configured: string | null,
+    generated: () => GeneratedSecret,
+    cryptography: Cryptography,
+  ) {
+    this.#configured = configured;
+    this.#generated = generated;
     this.#cryptography = cryptography;
   }
 
-  /** The 16 bytes of the password; null if they depend on a secret and this server has none. */
+  get kindOfNewSessions(): PasswordKind {
+    if (this.#configured !== null) return "configured";
+    return this.#generated().isForNewSessions ? "generated" : "apache";
+  }
+
+  /** The 16 bytes of the password; null if they depend on a secret that this server lacks. */
   of(id: SessionId): Buffer | null {
-    if (!hasSecretPassword(id)) return sessionPassword(id);
-    if (this.#secret === null) return null;
+    const kind = passwordKindOf(id);
+    if (kind === "apache") return sessionPassword(id);
+
+    const secret = kind === "configured" ? this.#configured : this.#generated().key;
+    if (secret === null) return null;
 
     const bytes = Buffer.alloc(8);
     bytes.writeBigInt64BE(id);
-    return this.#cryptography.hmac("sha256", this.#secret, bytes).subarray(0, PASSWORD_LENGTH);
+    const mac = this.#cryptography.hmac("sha256", Buffer.from(secret, "latin1"), bytes);
+    return mac.subarray(0, PASSWORD_LENGTH);
   }
 }

@@ -121,7 +121,11 @@ export class SimHost {
       config,
       host: NO_FACTS,
       ...(traced === undefined ? {} : { traced }),
-      cryptography: simCryptography,
+      // Each process has other "random" bytes, so that two secrets of an ensemble would differ.
+      cryptography: {
+        ...simCryptography,
+        randomBytes: (count) => Buffer.alloc(count, `${options.name} ${clock.nowMs} `),
+      },
       stopwatch,
       environment: { monotonicMs: () => clock.nowMs, wallMs: () => clock.wallMs + aheadMs, random },
     });

@@ -21,7 +21,7 @@ import { LearnerRole } from "../../../../src/server/replication/learner/learner-
 import { Peer } from "../../../../src/server/replication/peer.ts";
 import { CommittedLog } from "../../../../src/server/replication/replica/committed-log.ts";
 import type { ChartState } from "../../../model-checker/chart-machine.ts";
-import type { ZabBounds } from "../layout.ts";
+import { autoCreates, type ZabBounds } from "../layout.ts";
 import { StoredCharts } from "./chart-slot.ts";
 import { isChange } from "./configurations.ts";
 import { ChangingMembers, type Members, SameMembers } from "./members.ts";
@@ -80,7 +80,7 @@ export class Member {
 
     this.tree = new ModelState(new CommittedLog(bounds.committedLog), state);
 
-    const disk = new ModelDisk(state.disk, charts.recovery, { autoCreate: bounds.repairs });
+    const disk = new ModelDisk(state.disk, charts.recovery, { autoCreate: autoCreates(bounds) });
     this.log = new ModelLog(disk, state, {
       appended: (upTo) => this.peer.appended(upTo),
       fact: (fact) => this.peer.fact(fact),
@@ -168,7 +168,9 @@ export class Member {
     switch (event.type) {
       case "START":
         this.members.start();
-        return chart.start();
+        chart.start();
+        if (this.#bounds.seemsNew) this.peer.ensembleFound({ hasLeader: false });
+        return;
       case "ELECTED":
         return chart.send({ type: "ELECTED", leader: event.leader });
       case "OUTVOTED":
@@ -281,6 +283,7 @@ export class Member {
       standalone: false,
       servesObservers: false,
       identity: null,
+      secret: null,
       history: null,
       limits: {
         tickTimeMs: 0,

@@ -8,6 +8,7 @@ import { type PeerStateName, peerStates } from "../../../../spec/peer/peer.machi
 import { type PeerContext, reportedZxid } from "../../../../spec/peer/setup.ts";
 import { type Epoch, NO_EPOCH } from "../../../../spec/vocabulary.ts";
 import { parseMembership } from "../../../../src/server/config/ensemble/membership.ts";
+import { autoCreates } from "../layout.ts";
 import type { MemberSetting } from "./member.ts";
 import { ModelDisk } from "./model-disk.ts";
 import type { ServerState } from "./server-state.ts";
@@ -17,7 +18,7 @@ export function serverView({ bounds, charts }: MemberSetting, state: ServerState
   const path = charts.peer.path(charts.peer.parts.snapshots.intern(state.peer));
   const context = state.peer.context as PeerContext;
   const role = roleOf(path);
-  const durable = new ModelDisk(disk, charts.recovery, { autoCreate: bounds.repairs }).peek();
+  const durable = new ModelDisk(disk, charts.recovery, { autoCreate: autoCreates(bounds) }).peek();
 
   // A server reports its epoch and last zxid in its votes, and to its leader during discovery.
   const reportsHistory = peerStates.matches(path, "looking") || phaseOf(path) === "discovery";

@@ -40,6 +40,9 @@ const LONG_BYTES = 8;
 /** FastLeaderElection.Notification.CURRENTVERSION. From version 2 on, the config is included. */
 export const NOTIFICATION_VERSION = 2;
 
+/** "PAST" in ASCII. */
+const PAST_VOTERS_MARK = 0x50415354;
+
 /** The states of a server, by their numbers on the wire. */
 export const PEER_STATES: readonly PeerState[] = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING"];
 
@@ -65,6 +68,11 @@ export interface Notification {
   readonly wantsHeartbeats?: true;
   /** Apache's servers do not send it. */
   readonly sender?: Sender;
+  /**
+   * The voters of the sender's last epoch, as its files name them. Apache's servers and earlier
+   * versions of Zoetrope do not send them.
+   */
+  readonly pastVoters?: readonly ServerId[];
 }
 
 export type ElectionMessage =
@@ -122,6 +130,11 @@ export function writeNotification(writer: JuteWriter, notification: Notification
   // Zoetrope's extensions come last, where Apache ZooKeeper ignores them.
   if (notification.wantsHeartbeats) writer.int(HEARTBEAT_MARK);
   if (notification.sender !== undefined) writeSender(writer, notification.sender);
+  if (notification.pastVoters !== undefined) {
+    writer.int(PAST_VOTERS_MARK);
+    writer.int(notification.pastVoters.length);
+    for (const id of notification.pastVoters) writer.long(id);
+  }
 
   writer.patchInt(lengthAt, writer.offset - lengthAt - INT_BYTES);
 }
@@ -170,7 +183,7 @@ export function readNotification(reader: JuteReader): Notification {
     );
   }
 
-  // Zoetrope's extensions follow the config: the wish for heartbeats, and then the sender.
+  // Zoetrope's extensions follow the config: the wish for heartbeats, the sender, its voters.
   const mark = version > 1 ? readMark(reader) : null;
   const extensions =
     mark === HEARTBEAT_MARK
@@ -178,7 +191,15 @@ export function readNotification(reader: JuteReader): Notification {
       : readSender(reader, mark);
 
   const vote = { leader, zxid, electionEpoch, peerEpoch };
-  return { state, vote, version, config, ...extensions };
+  return { state, vote, version, config, ...extensions, ...readPastVoters(reader) };
+}
+
+function readPastVoters(reader: JuteReader): Pick<Notification, "pastVoters"> {
+  if (readMark(reader) !== PAST_VOTERS_MARK) return {};
+
+  const pastVoters: ServerId[] = [];
+  for (let left = reader.int(); left > 0; left--) pastVoters.push(reader.long() as ServerId);
+  return { pastVoters };
 }
 
 /** Reads a long, and returns `none` for Long.MIN_VALUE. */

@@ -23,6 +23,7 @@ export const AUTH_DEFAULTS: AuthSettings = {
   saslServerSection: "Server",
   saslUsersFile: null,
   sessionSecretFile: null,
+  apacheSessionPasswords: false,
   saslSuperUsers: [],
   saslSuperPassword: null,
   krb5File: null,
@@ -103,6 +104,7 @@ export const AUTH_KEYS = {
   "zoetrope.sessionSecretFile": strict(
     systemProperty("sessionSecretFile", text("a file with a secret")),
   ),
+  "zoetrope.apacheSessionPasswords": systemProperty("apacheSessionPasswords", flag),
   "java.security.krb5.conf": fileKey("krb5File", text("a file")),
   "security.auth_to_local": strict(systemProperty("kerberosNameRules", nameRules)),
   "kerberos.removeHostFromPrincipal": systemProperty("kerberosRemovesHost", flag),

@@ -7,6 +7,7 @@
  * The channels also carry heartbeats, one per "beat" (400 ms by default). A `FailureDetector` for
  * each peer watches them, so that a peer with an open but silent channel counts as unreachable.
  */
+import { mayHaveReliedOn } from "../../../../spec/ensemble/identity.ts";
 import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
@@ -58,6 +59,9 @@ export interface ElectionPortOptions {
    */
   voted(from: ServerId, deliver: DeliverVote): void;
 
+  /** Called, before its vote is counted, if a peer's ensemble may have relied on this server. */
+  ensembleFound(found: { readonly hasLeader: boolean }): void;
+
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
 
@@ -91,6 +95,9 @@ export class ElectionPort implements RoleNotifications {
   /** The servers that the election chart takes for reachable. */
   readonly #reachable = new Set<ServerId>();
 
+  /** The members whose last notification came from a version that keeps the session secret. */
+  readonly #keepingSecret = new Set<ServerId>();
+
   #beats = 0;
 
   constructor(options: ElectionPortOptions) {
@@ -108,6 +115,11 @@ export class ElectionPort implements RoleNotifications {
   /** Whether there is a channel to this server that has not fallen silent. */
   reaches(peer: ServerId): boolean {
     return this.channels.reaches(peer) && this.detectors.get(peer)?.isOverdue !== true;
+  }
+
+  /** Every member sends its votes to all voters, so a leader knows this of its observers too. */
+  keepsSecret(peer: ServerId): boolean {
+    return this.#keepingSecret.has(peer);
   }
 
   /**
@@ -177,6 +189,7 @@ export class ElectionPort implements RoleNotifications {
       config: membership.newLeaderText,
       ...(this.hasHeartbeats && { wantsHeartbeats: true }),
       sender: { sid: config.serverId, ensemble: identity.id },
+      pastVoters: membership.pastVoters,
     };
   }
 
@@ -263,6 +276,9 @@ export class ElectionPort implements RoleNotifications {
       vote.zxid,
     );
 
+    this.#recordVersion(from, notification);
+    this.#reportEnsemble(from, notification);
+
     // A server that is still loading its data has not read the id of its ensemble. So it cannot
     // tell yet whether a sender that names an ensemble belongs to another one.
     const role = this.#options.role();
@@ -289,6 +305,28 @@ export class ElectionPort implements RoleNotifications {
       role.receiveVote(from, { ...vote, electionEpoch }, state, quorum);
     });
     return null;
+  }
+
+  /** The versions that name their past voters are those that keep the secret. */
+  #recordVersion(from: ServerId, { pastVoters }: Notification): void {
+    if (pastVoters !== undefined && this.#options.membership.knows(from)) {
+      this.#keepingSecret.add(from);
+    } else {
+      this.#keepingSecret.delete(from);
+    }
+  }
+
+  /** An empty server learns from the votes of others whether it is new, or has lost its disk. */
+  #reportEnsemble(from: ServerId, { vote, state, sender, pastVoters }: Notification): void {
+    const { config, membership, ensembleFound } = this.#options;
+    if (!membership.has(from)) return;
+
+    const past = {
+      id: sender?.ensemble ?? null,
+      vote,
+      voters: pastVoters ?? membership.quorum.voters,
+    };
+    if (mayHaveReliedOn(config.serverId, past)) ensembleFound({ hasLeader: state !== "LOOKING" });
   }
 
   /** A peer that takes part in heartbeats has sent one, or (null) a notification. */

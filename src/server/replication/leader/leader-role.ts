@@ -9,6 +9,7 @@
  */
 
 import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import {
@@ -171,6 +172,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     // The epoch may have been established without enough servers that can agree on an id.
     const voters = this.followers().filter((id) => isVoter(this.services.quorum, id));
     this.services.identity?.retryAgreement(this.chart.context.newEpoch, this.identitiesOf(voters));
+    this.#shareSecret();
 
     // Without a quorum nothing can be committed, and the other servers may have a new leader. This
     // one steps down, so that it and its clients can find that leader.
@@ -226,12 +228,27 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     return identities;
   }
 
+  /** The session secrets that these learners have stored. */
+  secretsOf(ids: readonly ServerId[]): (SessionSecret | null)[] {
+    const learners = this.learners().filter(({ handler }) => ids.includes(handler.sid));
+    return learners.map(({ handler }) => handler.secret ?? null);
+  }
+
+  /** Puts the session secret to use once all members can check it, and tells the learners. */
+  #shareSecret(): void {
+    this.services.secret?.useIfPossible();
+    for (const handler of this.streaming()) {
+      if (handler.lacksSecret) this.ping(handler);
+    }
+  }
+
   /**
    * The learner has been sent UPTODATE. If a round of pings is confirming the leadership, it has
    * begun without this learner, and may need its answer for a quorum.
    */
   served(handler: LearnerHandler): void {
     if (this.primary?.readIndex.isInRound) this.ping(handler);
+    this.#shareSecret();
   }
 
   /**

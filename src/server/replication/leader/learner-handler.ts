@@ -18,6 +18,7 @@ import {
   learnerHandlerMachine,
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import {
   type Epoch,
   epochOf,
@@ -42,6 +43,7 @@ import {
   type QuorumPacket,
   RECORDS_MOVES,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { secretIn, secretLine } from "../../../common/protocol/quorum/session-secret.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import { implausibleHistory } from "../links/plausibility-checks.ts";
@@ -133,6 +135,12 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
   identity: Identity | null | undefined;
 
+  /**
+   * The session secret that the learner has named, or was last sent; undefined for Apache's servers
+   * and earlier versions of ours.
+   */
+  secret: SessionSecret | null | undefined;
+
   /** The end of the learner's lineage; null for Apache's servers and earlier versions of ours. */
   lineage: Lineage | null = null;
 
@@ -194,14 +202,23 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     if (!this.chart.done) this.send(PacketType.REVALIDATE, zxid, writer.take());
   }
 
-  /** Sends a ping. It carries the id of the ensemble until the learner has stored the decision. */
+  /** Whether the session secret has changed since this learner was last sent it. */
+  get lacksSecret(): boolean {
+    const own = this.#services.secret?.stored ?? null;
+    return this.secret !== undefined && own !== null && own !== this.secret;
+  }
+
+  /**
+   * Sends a ping. It carries the id of the ensemble until the learner has stored the decision, and
+   * each change of the session secret.
+   */
   ping(lastProposed: Zxid): void {
     this.pingsSent++;
 
     const awaitsIdentity = this.identity !== undefined && decidedId(this.identity) === null;
     const identity = awaitsIdentity ? this.#leadersIdentity : null;
-    const data = identity === null ? null : Buffer.from(identityLine(identity));
-    this.link.send(PacketType.PING, lastProposed, data);
+    const news = this.#newsOfSecret() + (identity === null ? "" : identityLine(identity));
+    this.link.send(PacketType.PING, lastProposed, news === "" ? null : Buffer.from(news));
   }
 
   /** Handles bytes from the learner. `chunk` is valid only during this call. */
@@ -359,6 +376,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     const additions = data.toString("latin1", LEARNER_INFO_BYTES);
     this.identity ??= identityIn(additions);
     this.lineage ??= lineageIn(additions);
+    this.secret ??= secretIn(additions);
     if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
       this.refuse(OTHER_ENSEMBLE);
       return;
@@ -416,6 +434,14 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
     this.identity = identityIn(String(ping.data)) ?? this.identity;
     return { ...ping, data: null };
+  }
+
+  /** The line with the session secret if the learner lacks it, which then counts as sent. */
+  #newsOfSecret(): string {
+    if (!this.lacksSecret) return "";
+
+    this.secret = this.#services.secret!.stored;
+    return secretLine(this.secret);
   }
 
   /** Appends the id of the ensemble to the data of a packet, unless the learner is Apache's. */
@@ -477,7 +503,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "NEWLEADER": {
         // NEWLEADER ends the history. So it goes before the proposals and commits that were held
         // back during a snapshot.
-        const config = this.#withIdentity(Buffer.from(leader.configText, "utf8"));
+        const config = this.#withIdentity(Buffer.from(leader.configText + this.#newsOfSecret()));
         this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
         this.link.release();
         return;

@@ -29,6 +29,7 @@ import {
   RENEWAL_SESSION_ID,
   SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { secretIn } from "../../../common/protocol/quorum/session-secret.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { ActiveSession, Upstream, WriteRequest } from "../../requests/base/upstream.ts";
@@ -375,9 +376,12 @@ export class LearnerRole implements Upstream {
   /** Answers a ping, which confirms to the leader that this server still follows it. */
   pinged({ zxid, data }: QuorumPacket): void {
     // If the epoch began without an id for the ensemble, pings carry the proposal and the decision.
-    const { identity } = this.#services;
+    const { identity, secret } = this.#services;
     const leadersIdentity = data === null ? undefined : identityIn(String(data));
     if (leadersIdentity !== undefined) identity?.store(leadersIdentity);
+
+    // A ping also says when the secret for the passwords of sessions is put to use.
+    if (data !== null) secret?.store(secretIn(String(data)));
 
     // The leader counts the answer as a vote for that id, so the id is named once it is durable.
     const answer =

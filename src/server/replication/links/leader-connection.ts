@@ -11,6 +11,7 @@
 import type { Sender } from "../../../../spec/ensemble/histories.ts";
 import type { Identity } from "../../../../spec/ensemble/identity.ts";
 import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -35,6 +36,11 @@ import {
   RECORDS_MOVES,
   SNAP_SIGNATURE,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  secretIn,
+  secretLine,
+  withoutSecret,
+} from "../../../common/protocol/quorum/session-secret.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "./packet-link.ts";
 
@@ -97,6 +103,16 @@ const LONG_BYTES = 8;
 const LENGTH_BYTES = 4;
 const SIGNATURE_BYTES = LENGTH_BYTES + SNAP_SIGNATURE.length;
 
+/** What a learner adds to Apache's introduction. Nothing is said about what is left out. */
+interface StoredFacts {
+  readonly identity?: Identity | null | undefined;
+
+  /** Only its end is sent. */
+  readonly lineage?: Lineage | undefined;
+
+  readonly secret?: SessionSecret | null | undefined;
+}
+
 export class LeaderConnection {
   readonly link: PacketLink;
 
@@ -117,6 +133,9 @@ export class LeaderConnection {
 
   /** The id of the ensemble, as proposed in NEWLEADER and then decided in UPTODATE. */
   identity: Identity | null = null;
+
+  /** The secret for the passwords of sessions, as sent in NEWLEADER. */
+  secret: SessionSecret | null = null;
 
   /** What the leader has said of its history with TRUNC or SNAP; Apache's says nothing. */
   sender: Sender | null = null;
@@ -216,15 +235,12 @@ export class LeaderConnection {
 
   /**
    * Sends the first packet. The leader chooses an epoch above the `acceptedEpoch` of a quorum.
-   * @param identity what this server has stored of its ensemble's id; left out, nothing is said
-   * @param lineage this server's, of which only the end is sent; left out, nothing is said
    */
   introduce(
     packet: "FOLLOWERINFO" | "OBSERVERINFO",
     acceptedEpoch: Epoch,
     configVersion: number,
-    identity?: Identity | null,
-    lineage?: Lineage,
+    { identity, lineage, secret }: StoredFacts = {},
   ): void {
     const writer = new JuteWriter(64);
     LearnerInfo.write(writer, {
@@ -235,6 +251,7 @@ export class LeaderConnection {
     if (lineage !== undefined) {
       writer.raw(Buffer.from(lineageLine({ ...lineage, periods: lineage.periods.slice(-1) })));
     }
+    if (secret !== undefined) writer.raw(Buffer.from(secretLine(secret)));
     if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
 
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
@@ -301,13 +318,16 @@ export class LeaderConnection {
         this.#replaceHistory("SNAP", packet);
         return;
 
-      case PacketType.NEWLEADER:
-        // The chart reacts by writing currentEpoch, which stores the id and the configuration too.
-        // So both are taken first.
-        this.identity = identityIn(String(data)) ?? null;
-        if (data !== null) this.#options.leadersConfiguration(data.toString("utf8"));
+      case PacketType.NEWLEADER: {
+        // The chart reacts by writing currentEpoch, which stores the id, the secret and the
+        // configuration too. So they are taken first.
+        const text = String(data);
+        this.identity = identityIn(text) ?? null;
+        this.secret = secretIn(text) ?? null;
+        if (data !== null) this.#options.leadersConfiguration(withoutSecret(text));
         this.#options.event({ type: "NEWLEADER", epoch: epochOf(zxid) });
         return;
+      }
 
       case PacketType.UPTODATE: {
         // Apache's leaders send no data here.

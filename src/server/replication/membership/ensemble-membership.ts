@@ -134,6 +134,15 @@ export class EnsembleMembership {
     return this.#quorum;
   }
 
+  /**
+   * The servers whose acks may have counted in this server's last epoch. A server that was only
+   * added to zoo.cfg is not among them.
+   */
+  get pastVoters(): readonly ServerId[] {
+    const configurations = [...this.#joint.configurations, ...(this.#quorum.also ?? [])];
+    return [...new Set(configurations.flatMap(({ voters }) => voters))];
+  }
+
   /** Whether the server is in this configuration, or votes in another one that still decides. */
   has(id: ServerId): boolean {
     return isVoter(this.#quorum, id) || this.#current.servers.some((server) => server.id === id);

@@ -34,6 +34,10 @@ export class JointConfiguration {
     return this.#configurations.filter((configuration) => !isSame(configuration, own));
   }
 
+  get configurations(): readonly QuorumConfig[] {
+    return this.#configurations;
+  }
+
   /** The epoch metadata: the configurations as JSON, or null if none is known. */
   get epochMetadata(): string | null {
     return this.#configurations.length === 0 ? null : JSON.stringify(this.#configurations);

@@ -28,7 +28,9 @@ import {
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import {
+  ADVICE_FOR_EMPTY_SERVER,
   commandFor,
+  EMPTY_SERVER,
   explainFailure,
   explainForgottenTxns,
   explainLoss,
@@ -132,6 +134,17 @@ export class OwnHistory implements RoleHistory {
     const isIdPending = identity !== null && decidedId(identity) === null;
     const hasBeenMember = this.#origin === "ensemble" && currentEpoch > 0;
     this.#isAccepted = hasBeenMember && !isIdPending && !this.#wasOnlyVoter;
+  }
+
+  voteRevoked({ hasLeader }: { readonly hasLeader: boolean }): void {
+    const { logger } = this.#options;
+    if (hasLeader) {
+      logger({ level: "info", message: EMPTY_SERVER });
+      return;
+    }
+
+    const message = `${EMPTY_SERVER} ${ADVICE_FOR_EMPTY_SERVER}`;
+    logger({ level: "error", message, data: { code: "EMPTY_SERVER" } });
   }
 
   accepted(): void {

@@ -8,6 +8,7 @@
 import type { Comparison, Sender } from "../../../../spec/ensemble/histories.ts";
 import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
 import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type {
   Epoch,
@@ -56,6 +57,9 @@ export interface RoleServices {
 
   /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
   readonly identity: RoleIdentity | null;
+
+  /** null: the server behaves like one of Apache's, which keeps no secret for its sessions. */
+  readonly secret: RoleSecret | null;
 
   /** null: the server compares histories by their zxids alone, as Apache's does. */
   readonly history: RoleHistory | null;
@@ -160,6 +164,20 @@ export interface RoleIdentity {
   refuses(sid: ServerId, address: string, theirs: string | null, ours?: string | null): boolean;
 }
 
+/** The secret for the passwords of sessions; see spec/ensemble/session-secret.ts. */
+export interface RoleSecret {
+  readonly stored: SessionSecret | null;
+
+  /** This server begins to lead, or to run standalone: it stores the secret of its epoch. */
+  choose(ofFollowers: readonly (SessionSecret | null)[]): void;
+
+  /** This server leads: it puts the secret to use if all members can check such passwords. */
+  useIfPossible(): void;
+
+  /** Stores what the leader has sent, if it has sent a secret. */
+  store(received: SessionSecret | null | undefined): void;
+}
+
 /** Protects histories that an operator has touched; see spec/ensemble/histories.ts. */
 export interface RoleHistory {
   /** That of this server's tree. */
@@ -173,6 +191,9 @@ export interface RoleHistory {
    * @returns why this server must not continue with this directory, or null
    */
   recovered(fact: RecoveredFact): string | null;
+
+  /** Tells the operator that this empty server has no vote, and what to do without a leader. */
+  voteRevoked(ensemble: { readonly hasLeader: boolean }): void;
 
   /** This server has taken a leader's history, or a quorum has stored this server's. */
   accepted(): void;

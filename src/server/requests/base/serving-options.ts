@@ -4,6 +4,7 @@ import type { ServerCounters } from "../../../common/telemetry/counters.ts";
 import type { Stopwatch } from "../../../common/time-slice.ts";
 import type { AuthConfig } from "../../auth/authentication.ts";
 import type { BudgetSettings, LimitSettings } from "../../config/settings.ts";
+import type { GeneratedSecret } from "../../sessions/session-ids.ts";
 import type { Database } from "../../tree/database.ts";
 
 /** The parts of the server that are passed to `ClientService`, and from there to its own parts. */
@@ -14,6 +15,9 @@ export interface ServingOptions {
   readonly logger: Logger;
   readonly config: ServingConfig;
   readonly counters: ServerCounters;
+
+  /** A function, because the part of the server that keeps the secret is created later. */
+  readonly generatedSecret: () => GeneratedSecret;
 
   /** For how many connections with a session the host has descriptors. By default, for all. */
   readonly maxSessions?: (() => number) | undefined;
@@ -50,10 +54,7 @@ export interface ServingConfig extends AuthConfig, BudgetSettings, LimitSettings
   /** Whether a local session becomes one of the ensemble when it creates an ephemeral znode. */
   readonly localSessionsUpgradingEnabled: boolean;
 
-  /**
-   * The secret from which the passwords of new sessions are derived. If it is null, a password
-   * depends only on the session's id, as in Apache ZooKeeper.
-   */
+  /** The operator's secret for the passwords of new sessions, in place of the generated one. */
   readonly sessionSecret: string | null;
 
   /** The range of session timeouts that this server grants. */

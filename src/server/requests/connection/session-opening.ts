@@ -20,7 +20,7 @@ import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { threshold } from "../../../common/threshold.ts";
 import { RAISE_FILE_LIMIT } from "../../config/operator-advice.ts";
-import { SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
+import { passwordKindOf, SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
 import type { ServingOptions } from "../base/serving-options.ts";
 import type { Upstream } from "../base/upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
@@ -119,7 +119,8 @@ export class SessionOpening {
     this.#orphans = orphans;
     this.#newClientsWait = newClientsWait;
 
-    this.#passwords = new SessionPasswords(options.config.sessionSecret, options.cryptography);
+    const { config, generatedSecret, cryptography } = options;
+    this.#passwords = new SessionPasswords(config.sessionSecret, generatedSecret, cryptography);
     this.words = new WordAnswers(connections, options);
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
@@ -129,11 +130,8 @@ export class SessionOpening {
    * epoch differs from that of the last role, whose leader may have received their requests.
    */
   open(upstream: Upstream, newEpoch: boolean): void {
-    const { environment, config } = this.#options;
     this.#upstream = upstream;
-    this.#sessionIds ??= new SessionIds(upstream.serverId, environment, {
-      hasSecret: config.sessionSecret !== null,
-    });
+    this.#sessionIds ??= new SessionIds(upstream.serverId, this.#options.environment);
 
     // The last role's revalidations will never be answered.
     this.#pendingRevalidations.clear();
@@ -379,8 +377,10 @@ export class SessionOpening {
     // A refusal would make the client give up a session that another server can resume.
     if (expected === null && this.#options.database.sessions.has(sessionId)) {
       const reason =
-        "its session was created by a server with zoetrope.sessionSecretFile, and this " +
-        "server has none. Give all servers the same file";
+        passwordKindOf(sessionId) === "configured"
+          ? "its session was created by a server with zoetrope.sessionSecretFile, and this " +
+            "server has none. Give all servers the same file"
+          : "its session's password depends on a secret that this server has not got yet";
       this.#connections.drop(connection, reason);
       return false;
     }
@@ -403,7 +403,8 @@ export class SessionOpening {
       this.#sessionIds,
       "Sessions are created only while this server is serving clients.",
     );
-    const sessionId = sessionIds.next(this.#options.database.sessions);
+    const { sessions } = this.#options.database;
+    const sessionId = sessionIds.next(sessions, this.#passwords.kindOfNewSessions);
 
     connection.handshake.createsSession = true;
     this.#attach(connection, sessionId);

@@ -1,0 +1,139 @@
+/** An empty server must not help to elect a server that lacks writes (decision 16). */
+import { expect, test } from "vitest";
+import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { testSeeds } from "../../harness/shard.ts";
+import { NO_EPOCH } from "../../spec/vocabulary.ts";
+import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { serving } from "./serving-ensemble.ts";
+
+const SEEDS = testSeeds(4, Number(process.env["TEST_SEED"] ?? 1));
+
+function stop(...servers: readonly SimServer[]): void {
+  for (const server of servers) server.crash({ losesPower: false });
+}
+
+function wipe({ disk }: SimServer): void {
+  for (const area of ["snap", "log"] as const) {
+    for (const file of [...disk.files(area).keys()]) disk.remove(area, file);
+  }
+}
+
+async function write(ensemble: ScenarioEnsemble, path: string): Promise<void> {
+  const zk = ensemble.client();
+  await ensemble.get(zk.create(path, null));
+  await ensemble.get(zk.close());
+}
+
+async function expectAllToServe(ensemble: ScenarioEnsemble, path: string): Promise<void> {
+  await ensemble.until(() => ensemble.serving().length === ensemble.servers.length, 30_000);
+
+  for (const { name } of ensemble.servers) {
+    const zk = ensemble.client({ servers: `${name}:2181` });
+    expect(await ensemble.get(zk.exists(path)), name).not.toBeNull();
+    await ensemble.get(zk.close());
+  }
+}
+
+/** All servers are down. `behind` lacks the node /late, and those `emptied` have no files. */
+async function afterOutage(seed: number, servers: number, config = "") {
+  const { ensemble } = await serving(servers, { seed, config: `preAllocSize=64\n${config}` });
+  const shuffled = ensemble.random.shuffled(ensemble.servers);
+  const minority = (servers - 1) / 2;
+  const behind = shuffled[0]!;
+  const emptied = shuffled.slice(1, 1 + minority);
+  const absent = shuffled.slice(1 + minority);
+
+  stop(behind);
+  await write(ensemble, "/late");
+  stop(...emptied, ...absent);
+  for (const server of emptied) wipe(server);
+  return { ensemble, behind, emptied, absent };
+}
+
+const CASES = SEEDS.flatMap((seed) => [3, 5].map((servers) => ({ seed, servers })));
+
+test.for(CASES)(
+  "emptied servers wait for a server with all writes ($servers servers, seed $seed)",
+  async ({ seed, servers }) => {
+    const config = seed % 2 === 0 ? "zoetrope.suspectAfter=0" : "";
+    const { ensemble, behind, emptied, absent } = await afterOutage(seed, servers, config);
+
+    for (const server of ensemble.random.shuffled([behind, ...emptied])) {
+      server.start();
+      await ensemble.run(ensemble.random.pick([0, 5, 3000]));
+    }
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+    expect(ensemble.complaints().join()).toMatch(/force-new-ensemble.*EMPTY_SERVER/);
+
+    for (const server of absent) server.start();
+    await expectAllToServe(ensemble, "/late");
+  },
+);
+
+test("an emptied server shows read-only clients no empty tree", async () => {
+  const { ensemble, behind, emptied } = await afterOutage(1, 3, "readonlymode.enabled=true");
+  behind.start();
+  emptied[0]!.start();
+  await ensemble.run(10_000);
+
+  expect(behind.server!.view.mode()).toBe("read-only");
+  expect(emptied[0]!.server!.view.mode()).toBeNull();
+});
+
+test("a crash after the leader's tree is stored does not bring the vote back", async () => {
+  const { ensemble, followers } = await serving(3);
+  const emptied = followers[0]!;
+  await write(ensemble, "/node");
+  stop(emptied);
+  wipe(emptied);
+
+  emptied.start();
+  const state = () => emptied.server?.member.peer.state ?? "";
+  await ensemble.until(() => state().endsWith("persistingCurrentEpoch"), 5000);
+  stop(...ensemble.servers);
+
+  emptied.start();
+  await ensemble.until(() => state() === "looking.voting", 5000);
+  expect(emptied.server!.database.lastProcessedZxid).toBeGreaterThan(0);
+  expect(emptied.server!.member.peer.context.currentEpoch).toBe(NO_EPOCH);
+});
+
+test("an emptied server that is started again among empty ones is a new one", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
+  for (const server of [behind, ...emptied]) server.start();
+  await ensemble.run(3000);
+
+  stop(behind, ...emptied);
+  for (const server of [behind, ...absent]) wipe(server);
+  for (const server of [behind, ...emptied]) server.start();
+  await ensemble.until(() => ensemble.serving().length === 2, 10_000);
+});
+
+test("one of two servers can be replaced, because the other has all writes", async () => {
+  const { ensemble, followers } = await serving(2);
+  await write(ensemble, "/node");
+  stop(followers[0]!);
+  wipe(followers[0]!);
+
+  followers[0]!.start();
+  await expectAllToServe(ensemble, "/node");
+  expect(ensemble.complaints()).toEqual([]);
+});
+
+test.for(SEEDS)("three servers grow to seven, which need the new ones (seed %i)", async (seed) => {
+  const ensemble = new ScenarioEnsemble({ seed, servers: 7, listed: 3, config: "preAllocSize=64" });
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+  await write(ensemble, "/node");
+  await ensemble.run(1000);
+  stop(...ensemble.servers.slice(0, 3));
+
+  // Four new servers alone would be a quorum, so the old ones start first.
+  const ids = ensemble.servers.map(({ id }) => id);
+  for (const server of ensemble.servers) {
+    ensemble.relist(server.id, ids);
+    server.start();
+    await ensemble.run(ensemble.random.pick([0, 500]));
+  }
+  await expectAllToServe(ensemble, "/node");
+});
