@@ -283,8 +283,12 @@ const MAX_CONNECT_RETRY_MS = 20;
 /**
  * A role is *brief* if it ends this soon after its election began. Whether it has served does not
  * matter, because a leader can also drop a learner right after each synchronization.
+ *
+ * A follower waits half a second for an elected server that does not lead. That role must not
+ * count: under a partial partition it repeats until heartbeats decide the election, which they
+ * cannot do for a server that backs off.
  */
-const BRIEF_ROLE_MS = 1000;
+const BRIEF_ROLE_MS = 400;
 
 /**
  * The wait before the next election, by the number of brief roles in a row. An ordinary failover

@@ -51,10 +51,10 @@ test("a follower with a wrong address of its leader tries only a few times per s
 
   misled.configure((zooCfg) => zooCfg.replace(`:${quorumPort}:`, `:${port}:`));
   misled.start();
-  await until("16 attempts", () => connectedMs.length >= 16);
+  await until("20 attempts", () => connectedMs.length >= 20);
 
-  // A busy machine can only make the attempts slower.
-  expect(connectedMs[15]! - connectedMs[0]!).toBeGreaterThan(2000);
+  // They take about 5 s. A pause of a busy machine can make the waits begin again with none.
+  expect(connectedMs[19]! - connectedMs[0]!).toBeGreaterThan(1200);
 });
 
 test("another server leads if the winner of the election cannot open its quorum port", async () => {

@@ -55,8 +55,8 @@ const aftermathMsOf = ({ suspectAfterMs }: ServerConfig) => Math.max(1200, 2.4 *
 const UNREADABLE =
   /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
 
-/** A server that does not back off begins hundreds. */
-const MAX_ELECTIONS_PER_SECOND = 15;
+/** The peer chart's waits allow up to 17. A server that does not back off begins hundreds. */
+const MAX_ELECTIONS_PER_SECOND = 20;
 
 /** The bytes of a link that was held back arrive within this time after its release. */
 const RELEASE_MS = 100;
