@@ -70,6 +70,18 @@ test.for(CASES)(
   },
 );
 
+test("an emptied leader joins the next one, and reports no error", async () => {
+  const { ensemble, leader } = await serving(3);
+  await write(ensemble, "/node");
+  stop(leader);
+  wipe(leader);
+
+  leader.start();
+  await expectAllToServe(ensemble, "/node");
+  await ensemble.run(5000);
+  expect(ensemble.complaints()).toEqual([]);
+});
+
 test("an emptied server shows read-only clients no empty tree", async () => {
   const { ensemble, behind, emptied } = await afterOutage(1, 3, "readonlymode.enabled=true");
   behind.start();

@@ -50,12 +50,6 @@ const countBriefRoles = peerSetup.assign({
   briefRoles: ({ context, event }) => briefRolesAfter(context, event),
 });
 
-const rememberEnsemble = peerSetup.assign(({ event }) => {
-  if (event.type !== "ENSEMBLE_FOUND") return {};
-
-  return { knownEnsemble: event.hasLeader ? "withLeader" : "withoutLeader" };
-});
-
 const rootState = peerSetup.createStateConfig({
   initial: "recovering",
   on: {
@@ -86,7 +80,7 @@ const rootState = peerSetup.createStateConfig({
           },
         },
         // The sender may not repeat its vote before two empty servers have elected a leader.
-        ENSEMBLE_FOUND: { actions: rememberEnsemble },
+        ENSEMBLE_FOUND: { actions: assign({ hasFoundEnsemble: true }) },
         // The connection of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
@@ -117,10 +111,7 @@ const rootState = peerSetup.createStateConfig({
         assign({ currentEpoch: NO_EPOCH }),
         // The election must count no further vote while the disk works.
         { type: "election.start", params: { zxid: NO_ZXID, currentEpoch: NO_EPOCH } },
-        {
-          type: "vote.revoke",
-          params: ({ context }) => ({ hasLeader: context.knownEnsemble === "withLeader" }),
-        },
+        "vote.revoke",
       ],
       on: {
         CURRENT_EPOCH_WRITTEN: "looking",
@@ -182,7 +173,7 @@ const rootState = peerSetup.createStateConfig({
           },
           { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
         ],
-        ENSEMBLE_FOUND: { actions: rememberEnsemble },
+        ENSEMBLE_FOUND: { actions: assign({ hasFoundEnsemble: true }) },
         // The connections of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},

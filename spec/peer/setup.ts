@@ -66,10 +66,10 @@ export interface PeerContext extends PeerInput {
   readonly briefRoles: number;
 
   /**
-   * Whether another server has shown that the ensemble has served with this one as a voter, and
-   * whether that server had a leader. It matters only to an empty server.
+   * Whether another server has shown that the ensemble has served with this one as a voter. It
+   * matters only to an empty server.
    */
-  readonly knownEnsemble: "none" | "withLeader" | "withoutLeader";
+  readonly hasFoundEnsemble: boolean;
 
   /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
@@ -141,7 +141,7 @@ export type PeerEvent =
    */
   | { readonly type: "ELECTED"; readonly leader: ServerId; readonly countsOnSelf?: true }
   /** A vote has shown that the ensemble has served with this server as a voter (identity.ts). */
-  | { readonly type: "ENSEMBLE_FOUND"; readonly hasLeader: boolean }
+  | { readonly type: "ENSEMBLE_FOUND" }
   /**
    * No leader has been found for a long time, and everything in this server's tree is committed. It
    * is sent only with readonlymode.enabled.
@@ -216,7 +216,7 @@ export type PeerEffect =
   | { readonly type: "acceptedEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "currentEpoch.write"; readonly epoch: Epoch }
   /** Stores NO_EPOCH as currentEpoch, and tells the operator. CURRENT_EPOCH_WRITTEN follows. */
-  | { readonly type: "vote.revoke"; readonly hasLeader: boolean }
+  | { readonly type: "vote.revoke" }
   | { readonly type: "log.truncate"; readonly zxid: Zxid }
   | { readonly type: "snapshot.receive"; readonly zxid: Zxid }
   | { readonly type: "snapshot.take"; readonly zxid: Zxid }
@@ -411,7 +411,7 @@ export const peerSetup = setup({
     isStandalone: ({ context }) => context.standalone,
     filesAreDamaged: ({ context }) => context.damaged,
     isEmptyButNotNew: ({ context }) =>
-      context.knownEnsemble !== "none" &&
+      context.hasFoundEnsemble &&
       context.kind === "participant" &&
       context.currentEpoch === 0 &&
       context.lastZxid === ZERO_ZXID,
@@ -489,7 +489,7 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   treeInDoubt: false,
   damaged: false,
   briefRoles: 0,
-  knownEnsemble: "none",
+  hasFoundEnsemble: false,
   connectAttempts: 0,
   cannotListen: false,
   joined: [],

@@ -177,8 +177,8 @@ function troublesOf({ storage, member, database }: Server): string[] {
     troubles.push("Its tree differs from its leader's.");
   }
 
-  const { currentEpoch, knownEnsemble } = member.peer.context;
-  if (currentEpoch === NO_EPOCH && knownEnsemble !== "none" && storage.health.damage === null) {
+  const { currentEpoch, hasFoundEnsemble } = member.peer.context;
+  if (currentEpoch === NO_EPOCH && hasFoundEnsemble && storage.health.damage === null) {
     troubles.push(EMPTY_SERVER, ADVICE_FOR_EMPTY_SERVER);
   }
   return troubles;

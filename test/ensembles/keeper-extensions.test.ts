@@ -113,10 +113,10 @@ describe.skipIf(!hasApache)(
       expect(tree[0]).toEqual(["kept", "zookeeper"]);
       expect(await treeAt(apache)).toEqual(tree);
 
-      // Apache leads from its own log, because the server that joins it has nothing.
+      // Apache has the last txn and the highest id, so it leads. An empty server gets its tree.
       await ensemble.killAll();
       first.wipe();
-      for (const server of [apache, first]) server.start();
+      ensemble.startAll();
       await ensemble.serves();
       expect(await apache.mode()).toBe("leader");
       expect(await treeAt(first)).toEqual(tree);

@@ -137,7 +137,6 @@ const peer = samples(
     SETTLED: record({ lastZxid: zxid, sinceElectionMs: pick(0, 0, 0, 0, 0, 5000) }),
     LOG_APPENDED: record({ upTo: zxid }),
     ELECTED: record({ leader: server }),
-    ENSEMBLE_FOUND: record({ hasLeader: fc.boolean() }),
     LEADER_LOST: record({ reason }),
     LEADERINFO: record({ epoch }),
     DIFF: record({ zxid }),

@@ -8,7 +8,7 @@ import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { HOST, type ServerPorts } from "../../../harness/processes/ports.ts";
 import { bytesOf } from "../../../harness/wire/raw-requests.ts";
-import type { PeerState, Vote } from "../../../spec/vocabulary.ts";
+import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
 import { JuteError } from "../../../src/common/protocol/jute/jute-reader.ts";
 import {
   ElectionDecoder,
@@ -94,7 +94,9 @@ export class Switchboard implements Sockets {
     this.#answeredRound = electionEpoch;
 
     for (const [id, state] of states) {
-      const notification = { state, version, config, vote: { ...vote, electionEpoch } };
+      // The peers name no past voters, so that the server may vote while it is still empty.
+      const past = { sender: { sid: id as ServerId, ensemble: null }, pastVoters: [] };
+      const notification = { state, version, config, vote: { ...vote, electionEpoch }, ...past };
       this.#electors.get(id)!.write(bytesOf((writer) => writeNotification(writer, notification)));
     }
   }

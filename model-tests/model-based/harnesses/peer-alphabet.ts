@@ -61,12 +61,12 @@ function findsEnsemble(
   snapshot: AnyMachineSnapshot,
   { voters, self, disk }: PeerVariant,
 ): EventObject[] {
-  const { knownEnsemble, acceptedEpoch, lastZxid } = snapshot.context as PeerContext;
+  const { hasFoundEnsemble, acceptedEpoch, lastZxid } = snapshot.context as PeerContext;
   const isEmpty = disk.txns === 0 && acceptedEpoch === 0 && lastZxid === 0;
   const isOneOfThree = voters.length > 2 && voters.includes(self);
-  if (!isEmpty || !isOneOfThree || knownEnsemble !== "none") return [];
+  if (!isEmpty || !isOneOfThree || hasFoundEnsemble) return [];
 
-  return [{ type: "ENSEMBLE_FOUND", hasLeader: false } as EventObject];
+  return [{ type: "ENSEMBLE_FOUND" }];
 }
 
 /** The events of one type that are worth trying in this context; there may be none. */

@@ -168,7 +168,7 @@ export class EnsembleMember {
       history: this.#history,
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "Only a member of an ensemble uses the election port."),
-      ensembleFound: (found) => this.#peer.ensembleFound(found),
+      ensembleFound: () => this.#peer.ensembleFound(),
       beatMs: beatMsOf(config),
       peerAppeared: (peer) => this.suspicion.sendHeartbeat(peer),
     });

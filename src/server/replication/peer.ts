@@ -165,11 +165,11 @@ export class Peer implements ReconfigurablePeer {
   }
 
   /** Another server has shown that the ensemble has served with this one as a voter. */
-  ensembleFound({ hasLeader }: { readonly hasLeader: boolean }): void {
+  ensembleFound(): void {
     // Nearly every vote shows that, so the chart is told only while the server may be empty.
     const { chart } = this;
     if (chart.context.currentEpoch === 0 && chart.accepts("ENSEMBLE_FOUND")) {
-      chart.send({ type: "ENSEMBLE_FOUND", hasLeader });
+      chart.send({ type: "ENSEMBLE_FOUND" });
     }
   }
 
@@ -182,6 +182,8 @@ export class Peer implements ReconfigurablePeer {
     } else {
       this.#serveReadOnlyIfDue();
     }
+
+    if (this.chart.matches("looking")) this.services.history?.stillLooking();
   }
 
   /** Lets read-only clients connect if there has been no leader for `readOnlyAfterMs`. */
@@ -277,7 +279,7 @@ export class Peer implements ReconfigurablePeer {
       case "election.start":
         return this.#startElection(effect.zxid, effect.currentEpoch);
       case "vote.revoke":
-        services.history?.voteRevoked(effect);
+        services.history?.voteRevoked();
         return services.storage.epochs.writeEpoch("currentEpoch", NO_EPOCH);
       case "readOnly.open":
         return this.#openReadOnly();

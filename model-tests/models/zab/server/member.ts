@@ -169,7 +169,7 @@ export class Member {
       case "START":
         this.members.start();
         chart.start();
-        if (this.#bounds.seemsNew) this.peer.ensembleFound({ hasLeader: false });
+        if (this.#bounds.seemsNew) this.peer.ensembleFound();
         return;
       case "ELECTED":
         return chart.send({ type: "ELECTED", leader: event.leader });

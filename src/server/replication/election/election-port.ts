@@ -60,7 +60,7 @@ export interface ElectionPortOptions {
   voted(from: ServerId, deliver: DeliverVote): void;
 
   /** Called, before its vote is counted, if a peer's ensemble may have relied on this server. */
-  ensembleFound(found: { readonly hasLeader: boolean }): void;
+  ensembleFound(): void;
 
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
@@ -317,7 +317,7 @@ export class ElectionPort implements RoleNotifications {
   }
 
   /** An empty server learns from the votes of others whether it is new, or has lost its disk. */
-  #reportEnsemble(from: ServerId, { vote, state, sender, pastVoters }: Notification): void {
+  #reportEnsemble(from: ServerId, { vote, sender, pastVoters }: Notification): void {
     const { config, membership, ensembleFound } = this.#options;
     if (!membership.has(from)) return;
 
@@ -326,7 +326,7 @@ export class ElectionPort implements RoleNotifications {
       vote,
       voters: pastVoters ?? membership.quorum.voters,
     };
-    if (mayHaveReliedOn(config.serverId, past)) ensembleFound({ hasLeader: state !== "LOOKING" });
+    if (mayHaveReliedOn(config.serverId, past)) ensembleFound();
   }
 
   /** A peer that takes part in heartbeats has sent one, or (null) a notification. */

@@ -55,6 +55,9 @@ export interface OwnHistoryOptions {
 /** After this many leaders of too early an epoch, a learner pauses between its attempts to join. */
 const MAX_QUICK_ATTEMPTS = 10;
 
+/** An empty server that has no leader after this time is waiting for a server that is missing. */
+const USUAL_ELECTION_MS = 2000;
+
 export class OwnHistory implements RoleHistory {
   readonly #options: OwnHistoryOptions;
 
@@ -80,6 +83,9 @@ export class OwnHistory implements RoleHistory {
 
   /** The latest such epoch, and when it will be reported, in monotonic ms. */
   #outdated: { readonly epoch: Epoch; reportAtMs: number } | null = null;
+
+  /** When an empty server reports that it has found no leader, in monotonic ms. */
+  #reportEmptyAtMs: number | null = null;
 
   constructor(options: OwnHistoryOptions) {
     this.#options = options;
@@ -136,18 +142,23 @@ export class OwnHistory implements RoleHistory {
     this.#isAccepted = hasBeenMember && !isIdPending && !this.#wasOnlyVoter;
   }
 
-  voteRevoked({ hasLeader }: { readonly hasLeader: boolean }): void {
-    const { logger } = this.#options;
-    if (hasLeader) {
-      logger({ level: "info", message: EMPTY_SERVER });
-      return;
-    }
+  voteRevoked(): void {
+    const { environment, logger } = this.#options;
+    this.#reportEmptyAtMs = environment.monotonicMs() + USUAL_ELECTION_MS;
+    logger({ level: "info", message: EMPTY_SERVER });
+  }
+
+  stillLooking(): void {
+    const { environment, logger } = this.#options;
+    if (this.#reportEmptyAtMs === null || environment.monotonicMs() < this.#reportEmptyAtMs) return;
+    this.#reportEmptyAtMs = null;
 
     const message = `${EMPTY_SERVER} ${ADVICE_FOR_EMPTY_SERVER}`;
     logger({ level: "error", message, data: { code: "EMPTY_SERVER" } });
   }
 
   accepted(): void {
+    this.#reportEmptyAtMs = null;
     this.#origin = "ensemble";
     this.#wasOnlyVoter = false;
     this.#isAccepted = true;

@@ -192,8 +192,11 @@ export interface RoleHistory {
    */
   recovered(fact: RecoveredFact): string | null;
 
-  /** Tells the operator that this empty server has no vote, and what to do without a leader. */
-  voteRevoked(ensemble: { readonly hasLeader: boolean }): void;
+  /** Tells the operator that this empty server has no vote. */
+  voteRevoked(): void;
+
+  /** Called every half tick of an election. A server without a vote then names the way out. */
+  stillLooking(): void;
 
   /** This server has taken a leader's history, or a quorum has stored this server's. */
   accepted(): void;
