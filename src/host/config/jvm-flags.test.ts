@@ -64,6 +64,14 @@ test.each([
 });
 
 test.each([
+  `# Security\rJVMFLAGS="${DEMAND}"\r`,
+  `set JVMFLAGS=${DEMAND}`,
+  `JMXPORT=9999\n  set "JVMFLAGS=${DEMAND}"`,
+])("a line of java.env that bash would skip stops the start: %j", (text) => {
+  expect(() => flagsBeside(text)).toThrow(/java\.env has a line that bash would skip/);
+});
+
+test.each([
   `JVMFLAGS="${DEMAND}"\r\n`,
   `JVMFLAGS="${DEMAND}"\n[ -f "$ZOOCFGDIR/missing" ] && . "$ZOOCFGDIR/missing"`,
   `set -eu\necho starting >&2\nfalse || true\nJVMFLAGS="${DEMAND}"`,

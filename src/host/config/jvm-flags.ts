@@ -5,7 +5,7 @@
  * would start unprotected.
  */
 import { spawnSync } from "node:child_process";
-import { lstatSync } from "node:fs";
+import { lstatSync, readFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { splitAtBlanks } from "../../common/blanks.ts";
 import { systemProperties } from "../../server/config/properties.ts";
@@ -41,6 +41,12 @@ const MALFORMED_SETTING = /(?:^-*d?|(?<!^-)D)((?:zookeeper|java\.security)\.[\w.
 
 /** A setting with a blank inside, as in `-DKEY = VALUE`: the next word is no flag. */
 const SPLIT_SETTING = /^-D((?:zookeeper|java\.security)\.[\w.]+)[^ ]* [^-@]/;
+
+/**
+ * What bash accepts without setting anything: a carriage return as the only line end, after which
+ * the text can be part of a comment, and the `set NAME=VALUE` of Windows.
+ */
+const IDLE_TEXT = /\r[^\r\n]|^[ \t]*set[ \t]+"?\w+=/m;
 
 /**
  * Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
@@ -157,6 +163,14 @@ function variablesIn(directory: string): Readonly<Record<string, string | undefi
     const why =
       error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
     throw refusal(`${cannotRead}: ${why}.`);
+  }
+
+  const idle = files.find((script) => IDLE_TEXT.test(readFileSync(script, "latin1")));
+  if (idle !== undefined) {
+    throw refusal(
+      `${cannotRead}: ${idle} has a line that bash would skip. End each line with a line feed, ` +
+        "and write NAME=VALUE instead of set NAME=VALUE.",
+    );
   }
 
   return Object.fromEntries(VARIABLES.map((name, index) => [name, found[index]]));
