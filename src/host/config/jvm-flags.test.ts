@@ -73,6 +73,8 @@ test.each([
 
 test.each([
   `JVMFLAGS="${DEMAND}"\r\n`,
+  `SERVER_JVMFLAGS=(-Xmx1g ${DEMAND})`,
+  `JVMFLAGS=(-Xmx1g ${DEMAND})`,
   `JVMFLAGS="${DEMAND}"\n[ -f "$ZOOCFGDIR/missing" ] && . "$ZOOCFGDIR/missing"`,
   `set -eu\necho starting >&2\nfalse || true\nJVMFLAGS="${DEMAND}"`,
   `JVMFLAGS="--add-opens java.base/java.security=ALL-UNNAMED -Dlog.zookeeper.a=1 ${DEMAND}"`,

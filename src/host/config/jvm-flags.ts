@@ -50,8 +50,8 @@ const IDLE_TEXT = /\r[^\r\n]|^[ \t]*set[ \t]+"?\w+=/m;
 
 /**
  * Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
- * after each. What the files print goes to standard error. So does the place of each command that
- * fails, even in `$(…)`, in the form of bash's own errors.
+ * after each. An array counts with all its elements. What the files print goes to standard error.
+ * So does the place of each command that fails, even in `$(…)`, in the form of bash's own errors.
  */
 const SCRIPT = `
   set -o errtrace
@@ -62,8 +62,9 @@ const SCRIPT = `
     test -r "$file" && bash -n "$file" || exit
     . "$file" >&2
   done
-  JVMFLAGS="\${JAVA_OPTS-} \${JVMFLAGS-}"
-  printf '%s\\0' ${VARIABLES.map((name) => `"\${${name}-}"`).join(" ")}`;
+  IFS=" "
+  JVMFLAGS=("\${JAVA_OPTS[*]-} \${JVMFLAGS[*]-}")
+  printf '%s\\0' ${VARIABLES.map((name) => `"\${${name}[*]-}"`).join(" ")}`;
 
 export interface JvmFlags {
   /** Java system properties. */

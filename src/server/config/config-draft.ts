@@ -12,6 +12,7 @@ import { similarKey } from "./keys/similar-key.ts";
 import { lastValueOf, parseProperties, type SettingEntry } from "./properties.ts";
 import {
   refuseMisplacedProtection,
+  refuseSwallowedProtection,
   refuseUnknownProtection,
   refuseUnsupportedProtection,
 } from "./security/protection.ts";
@@ -104,6 +105,8 @@ export class ConfigDraft {
     if (earlierLine !== undefined) this.warnings.push(repeatedKeyWarning(place, key, earlierLine));
     this.#lines.set(key, line);
 
+    refuseSwallowedProtection(place, key, value);
+
     const isServerLine = this.serverLines.read(this.source.name, entry);
     if (isServerLine) return;
 
@@ -139,6 +142,7 @@ export class ConfigDraft {
       const key = name.replace(/^zookeeper\./, "");
       this.properties.set(name, value);
       refuseUnsupportedProtection(place, name, value);
+      refuseSwallowedProtection(place, name, value);
 
       if (rule !== undefined && (rule.isSystemProperty || name.startsWith("java."))) {
         this.#apply(rule, place, name, value);

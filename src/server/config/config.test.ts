@@ -536,7 +536,7 @@ describe("incomplete protection prevents the start", () => {
 
   test.each([
     ["enforce.auth.enabled", "yes", "no"],
-    ["sessionRequireClientSASLAuth", "true # for all", ""],
+    ["sessionRequireClientSASLAuth", "true # for all", "0"],
     ["admin.forceHttps", "on", "OFF"],
     ["admin.needClientAuth", "1", "0"],
     ["audit.enable", '"true"', "no"],

@@ -132,10 +132,10 @@ export const flag: ValueKind<boolean> = {
 };
 
 /**
- * Words that are wrong for a boolean, but leave no doubt about what is meant; an empty value means
- * the default.
+ * Words that are wrong for a boolean, but leave no doubt about what is meant. An empty value never
+ * switches a protection off, because a bare flag or an unset variable may be meant as `true`.
  */
-export const MEANS_OFF = /^(no|off|0|)$/i;
+export const MEANS_OFF = /^(no|off|0)$/i;
 export const MEANS_ON = /^(yes|on|1|)$/i;
 
 /** Apache ZooKeeper compares with one exact word, so `forceSync=false` does not disable syncing. */

@@ -5,6 +5,7 @@
  */
 import { ConfigError, type Place } from "../config-error.ts";
 import type { ServerSpec } from "../ensemble/server-address.ts";
+import { KEY_NAMES } from "../keys/config-keys.ts";
 import { similarKey } from "../keys/similar-key.ts";
 import { MEANS_OFF } from "../keys/value-kinds.ts";
 import type { Settings, TlsSettings } from "../settings.ts";
@@ -230,8 +231,9 @@ interface UnsupportedKey {
   readonly consequence: string;
 }
 
-const isOn = (value: string) => value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
 const isSet = (value: string) => value !== "";
+const isOn = (value: string) =>
+  isSet(value) && value.toLowerCase() !== "false" && !MEANS_OFF.test(value);
 
 const CONTEXT_IGNORED = "the Java class that it names would have no say in who is trusted";
 const revokedAccepted = (crlKey: string) =>
@@ -317,6 +319,32 @@ export function refuseUnknownProtection(place: Place, key: string, value: string
     `the unknown key ${key} seems to set ${meaning}, and ignoring it might admit somebody whom ` +
     `you want to keep out.${hint} Correct the line, or remove it to start without it.`;
   throw new ConfigError(place, key, "…", "no such line", problem);
+}
+
+/** What follows a key that is switched on, also with a colon or a full-width equals sign. */
+const SWITCHED_ON = /^\s*[=:\uff1d\uff1a]\s*true\b/i;
+
+/**
+ * A setting can end up inside another one's key or value: after `export`, after a stray backslash
+ * or a missing line break, or with a separator that Java does not know.
+ * @throws ConfigError if such a setting asks for a protection
+ */
+export function refuseSwallowedProtection(place: Place, key: string, value: string): void {
+  const isSwitchedOnIn = (text: string, name: string): boolean => {
+    const [, ...rests] = text.split(name);
+    return rests.some((rest) => SWITCHED_ON.test(rest));
+  };
+
+  const swallowed = [key, value]
+    .filter((text) => /.true/i.test(text))
+    .flatMap((text) => KEY_NAMES.filter((name) => isSwitchedOnIn(text, name)))
+    .find((name) => protectionAskedBy(name, "true") !== undefined);
+  if (swallowed === undefined) return;
+
+  const problem =
+    `${swallowed} has no effect, because it is read as a part of another setting. Write ` +
+    `${swallowed}=true by itself, and check that the line before it does not end with a backslash.`;
+  throw new ConfigError(place, swallowed, "…", "one setting on each line", problem);
 }
 
 /** @throws ConfigError if the line requests protection that is not supported */
