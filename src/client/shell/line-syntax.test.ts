@@ -17,6 +17,11 @@ describe("a line", () => {
   });
 });
 
+test("a word that was not UTF-8 is rejected", () => {
+  const word = Buffer.from("café", "latin1").toString();
+  expect(() => parseArguments(["/price", word], "")).toThrow("not valid UTF-8");
+});
+
 describe("options", () => {
   test("can be at any position, separate or combined, with or without a space before their value", () => {
     const args = parseArguments(["-se", "/a", "-v", "3", "data"], "sev:");

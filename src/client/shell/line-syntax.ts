@@ -52,9 +52,14 @@ export interface Arguments {
  * (`-se`), as in zkCli, which uses Commons CLI.
  * @param spec the letters of the command's options, with a colon after each that takes a value:
  * "sev:". Long options follow after vertical bars, and all take a value: "sv:|file:"
- * @throws CliError if an option is unknown, lacks its value, or has two values
+ * @throws CliError if an option is unknown, lacks its value or has two, or if a word is not UTF-8
  */
 export function parseArguments(args: readonly string[], spec: string): Arguments {
+  // Node decodes any bytes that are not UTF-8 as this character, so the original is lost.
+  if (args.some((arg) => arg.includes("\ufffd"))) {
+    throw new CliError("The command is not valid UTF-8. Convert it, or use set -b for other bytes");
+  }
+
   const [letters = "", ...longOptions] = spec.split("|");
   const words: string[] = [];
   const options = new Map<string, string>();
