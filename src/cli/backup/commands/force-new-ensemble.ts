@@ -37,7 +37,7 @@ export async function forceNewEnsemble(where: string): Promise<number> {
 
     const configured = votersOfConfig(where) ?? [];
     const forgotten = earlier.every((id) => configured.includes(id))
-      ? "This server was not waiting for any voters besides those in its configuration."
+      ? "This server now needs only the voters in its configuration, and trusts empty ones."
       : `This server no longer waits for a quorum of the servers ${earlier.join(", ")}.`;
     stdout.print(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
     return 0;

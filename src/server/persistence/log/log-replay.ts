@@ -309,8 +309,7 @@ export class LogReplay {
       level: "warn",
       message:
         `log/${file.name} ends with an incomplete write at offset ${length}, after ` +
-        `transaction ${last}. That is normal after a crash. Its ${tail.length} bytes were ` +
-        "never acknowledged, and are ignored.",
+        `transaction ${last}. That is normal after a crash. Its ${tail.length} bytes are ignored.`,
       data: { code: "TORN_RECORD", file: `log/${file.name}`, offset: length, bytes: tail.length },
     });
   }
