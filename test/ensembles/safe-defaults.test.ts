@@ -1,4 +1,6 @@
 /** With default settings, an emptied server loses no write, and a guest takes no session. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
@@ -25,6 +27,9 @@ async function expectEmptiedServerToWait(kind: "zoetrope" | "apache"): Promise<v
   if (kind === "apache") {
     await using early = connect(behind!.address);
     await early.create("/early", null);
+  } else {
+    const file = join(behind!.filesDir, "ensembleId");
+    await until("server 3 to store the id", () => readFileSync(file, "utf8").includes("decided"));
   }
   await behind!.kill();
 
