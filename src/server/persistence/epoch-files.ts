@@ -294,16 +294,15 @@ export class EpochFiles {
    * @param restored called for each such file when it is durable again
    */
   verify(listed: ReadonlySet<string>, restored: (file: string) => void): void {
-    const writesBefore = this.finishedWrites;
-
     for (const file of ["currentEpoch", ...filesOf("acceptedEpoch")]) {
       const expected = this.#contents.get(file);
       const epoch = expected === undefined ? null : parseEpoch(expected);
       if (expected === undefined || epoch === null) continue;
 
       this.#disk.read("snap", file, 0, MAX_FILE_BYTES, (_failure, bytes) => {
-        // After a write of our own, `expected` may be an old epoch, which must not come back.
-        const mayBeOutdated = this.pendingWrites > 0 || this.finishedWrites !== writesBefore;
+        // After a write of this file, `expected` may be an old epoch, which must not come back.
+        const isBeingWritten = this.#queue.some(({ files }) => files.includes(file));
+        const mayBeOutdated = isBeingWritten || this.#contents.get(file) !== expected;
         const isIntact = listed.has(file) && bytes.equals(expected);
         if (mayBeOutdated || isIntact) return;
 
