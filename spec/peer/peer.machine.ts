@@ -21,7 +21,7 @@ import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
-import { NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
+import { type Epoch, NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import {
@@ -109,8 +109,9 @@ const rootState = peerSetup.createStateConfig({
         "It stores that it has no vote until it has a leader's history.",
       entry: [
         assign({ currentEpoch: NO_EPOCH }),
-        // The election must count no further vote while the disk works.
-        { type: "election.start", params: { zxid: NO_ZXID, currentEpoch: NO_EPOCH } },
+        // The election must count no further vote while the disk works. A vote without a zxid
+        // counts for nobody, and like any vote it names the epoch that is on the disk.
+        { type: "election.start", params: { zxid: NO_ZXID, currentEpoch: 0 as Epoch } },
         "vote.revoke",
       ],
       on: {

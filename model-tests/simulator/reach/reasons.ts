@@ -50,6 +50,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "spec/ensemble/leadership-transfer.machine.ts": [TIMING],
   "spec/ensemble/learner-handler.machine.ts": [BAD_PEER],
   "spec/ensemble/lineage.ts": [OPERATORS, TOOLS],
+  "spec/ensemble/session-secret.ts": [TIMING],
   "spec/peer/leading.states.ts": [LATER_EPOCH],
   "spec/peer/learner.states.ts": ["NEWLEADER has always arrived before the log was truncated."],
   "spec/peer/peer.machine.ts": ["A check of the event's type, which always holds."],
@@ -67,6 +68,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/server/persistence/commit-mark.ts": [OPERATORS],
   "src/server/persistence/disk-client.ts": [DEFENSIVE],
+  "src/server/persistence/earlier-records.ts": ["No run has the files of an earlier build."],
   "src/server/persistence/epoch-files.ts": [READ_ERRORS],
   "src/server/persistence/epoch-metadata.ts": [DAMAGE, TIMING],
   "src/server/persistence/epoch-store.ts": [DEFENSIVE],
@@ -114,6 +116,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/replication/learner/": [MODELS, BAD_PEER, APACHE],
   "src/server/replication/membership/address-book.ts": [BAD_PEER],
   "src/server/replication/membership/ensemble-identity.ts": [APACHE],
+  "src/server/replication/membership/ensemble-secret.ts": [APACHE, TIMING],
   "src/server/replication/membership/": [
     MODELS,
     BAD_PEER,
