@@ -453,6 +453,8 @@ export class Life implements LinkOwner {
       case "acceptedEpoch.write":
       case "currentEpoch.write":
         return this.#answers.forget(`snap/${effect.type.slice(0, -".write".length)}`);
+      case "vote.revoke":
+        return this.#answers.forget("snap/currentEpoch");
       case "packet.send":
         return this.#linkOf(name === "peer" ? "leader" : name).ask(effect);
       case "snapshot.take":
