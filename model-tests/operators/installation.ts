@@ -446,8 +446,9 @@ export class Installation {
 
     // By serving, the members have founded an ensemble with an id of its own.
     const ensemble = this.config === STANDALONE ? null : ++this.#foundings;
+    const { voters } = this.config;
     const content = { ...NOTHING, atLeast: salvaged, atMost: salvaged };
-    for (const host of members) this.touch(host, { ...content, ensemble });
+    for (const host of members) this.touch(host, { ...content, ensemble, voters });
   }
 
   /** Does nothing for Apache ZooKeeper, whose servers do not remember their voters. */
