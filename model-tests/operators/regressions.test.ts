@@ -27,6 +27,7 @@ const SEEDS_BY_SUBJECT = {
   "a leader's old logs have changes that it has lost unnoticed": [370001767],
   "an intact server cannot show its last removal to a leader that has run alone": [380000380],
   "all epoch files are removed under a running server": [392400221],
+  "servers that are emptied after a salvage wait": [252110834],
 };
 
 const CASES = Object.entries(SEEDS_BY_SUBJECT).flatMap(([subject, seeds]) =>
