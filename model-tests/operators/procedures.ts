@@ -355,6 +355,7 @@ async function replaceDiskDuringOutage(installation: Installation): Promise<void
   await installation.stop(present);
   installation.wipe(absent);
   required(await installation.forceNewEnsemble(behind, config));
+  emptied.initialize();
   for (const host of present) host.start(config);
   await installation.untilSettled(present);
 

@@ -152,6 +152,10 @@ class ProcessHost implements Host {
     this.overwrite(file);
   }
 
+  initialize(): void {
+    writeFileSync(join(this.dataDir, "initialize"), "");
+  }
+
   overwrite(file: CopiedFile): void {
     mkdirSync(this.dirs[file.area], { recursive: true });
     writeFileSync(this.#pathOf(file), file.bytes);

@@ -119,6 +119,10 @@ class SimulatedHost implements Host {
     this.server.disk.put(area, name, bytes, this.#ensemble.clock.wallMs);
   }
 
+  initialize(): void {
+    this.server.disk.put("data", "initialize", Buffer.alloc(0));
+  }
+
   overwrite({ area, name, bytes }: CopiedFile): void {
     this.server.disk.put(area, name, bytes);
   }

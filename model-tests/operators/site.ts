@@ -49,6 +49,9 @@ export interface Host {
   /** Creates the file anew, as `cp`, `tar` and `rsync` do. */
   put(file: CopiedFile): void;
 
+  /** Creates the file `initialize`, which says that the server is empty on purpose. */
+  initialize(): void;
+
   /** Writes into the file, as a fault of the disk or a snapshot of its volume does. */
   overwrite(file: CopiedFile): void;
 

@@ -110,14 +110,22 @@ test("a crash after the leader's tree is stored does not bring the vote back", a
   expect(emptied.server!.member.peer.context.currentEpoch).toBe(NO_EPOCH);
 });
 
-test("an emptied server that is started again among empty ones is a new one", async () => {
-  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
-  for (const server of [behind, ...emptied]) server.start();
-  await ensemble.run(3000);
+test("a restart does not give an emptied server its vote back, but `initialize` does", async () => {
+  const { ensemble, behind, emptied } = await afterOutage(1, 3);
+  const present = [behind, ...emptied];
+  for (const server of present) server.start();
+  await ensemble.run(500);
 
-  stop(behind, ...emptied);
-  for (const server of [behind, ...absent]) wipe(server);
-  for (const server of [behind, ...emptied]) server.start();
+  stop(...present);
+  wipe(behind);
+  for (const server of present) server.start();
+  await ensemble.run(10_000);
+  expect(ensemble.serving()).toEqual([]);
+  expect(JSON.stringify(ensemble.complaints())).toContain("`initialize`");
+
+  stop(...emptied);
+  emptied[0]!.disk.put("data", "initialize", Buffer.alloc(0));
+  emptied[0]!.start();
   await ensemble.until(() => ensemble.serving().length === 2, 10_000);
 });
 

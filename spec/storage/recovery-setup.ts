@@ -210,13 +210,11 @@ function logEpoch({ lastZxid }: RecoveryContext): Epoch {
  */
 function isHistoryLost(context: RecoveryContext): boolean {
   if (context.origin === "repair") return true;
+  if (!context.epochFiles || context.initialize) return false;
 
   // With `db.autocreate`, a server without txns is new until the peer chart learns otherwise.
-  const mayBeNew = context.autoCreate && context.lastZxid <= ZERO_ZXID;
-  const isTrusted = !context.epochFiles || context.initialize || mayBeNew;
-  const cameBackEmpty = context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH;
-
-  return cameBackEmpty && !isTrusted;
+  const cameBackEmpty = context.lastZxid === NO_ZXID && !context.autoCreate;
+  return cameBackEmpty || context.currentEpoch === NO_EPOCH;
 }
 
 /** The latest epoch that this server may have promised; null if neither file tells. */

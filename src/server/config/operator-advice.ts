@@ -253,4 +253,5 @@ export const EMPTY_SERVER =
 export const ADVICE_FOR_EMPTY_SERVER =
   "The other servers must elect that leader, so start those that are missing. Only if they will " +
   "never run again, continue without the writes that only they have: stop all servers, run " +
-  "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, and start them.";
+  "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, create a file " +
+  "named `initialize` in the dataDir of each empty server, and start them.";

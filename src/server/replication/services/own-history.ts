@@ -21,6 +21,7 @@ import {
   type Epoch,
   epochOf,
   formatZxid,
+  NO_EPOCH,
   type ServerId,
   type Vote,
   type Zxid,
@@ -38,7 +39,7 @@ import {
   lastCopyAdvice,
   refusalToRunStandalone,
 } from "../../config/operator-advice.ts";
-import { originIn, votersIn } from "../../persistence/epoch-metadata.ts";
+import { originIn, REPAIR_METADATA, votersIn } from "../../persistence/epoch-metadata.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
 import type { Replica } from "../replica/replica.ts";
@@ -131,7 +132,7 @@ export class OwnHistory implements RoleHistory {
   }
 
   /** This is done only at the start, because an attempt to lead rewrites the files that tell. */
-  #readStanding({ epochMetadata, currentEpoch }: RecoveredFact): void {
+  #readStanding({ epochMetadata, currentEpoch, damaged }: RecoveredFact): void {
     const { config, storage } = this.#options;
     this.#wasOnlyVoter = joinsOtherVoters(epochMetadata ?? null, config);
 
@@ -140,6 +141,9 @@ export class OwnHistory implements RoleHistory {
     const isIdPending = identity !== null && decidedId(identity) === null;
     const hasBeenMember = this.#origin === "ensemble" && currentEpoch > 0;
     this.#isAccepted = hasBeenMember && !isIdPending && !this.#wasOnlyVoter;
+
+    const isRepairing = damaged === true || epochMetadata === REPAIR_METADATA;
+    if (currentEpoch === NO_EPOCH && !isRepairing && config.autoCreate) this.voteRevoked();
   }
 
   voteRevoked(): void {
