@@ -111,6 +111,8 @@ export interface RecoveryContext extends RecoveryInput, StoredEpochs {
    * directory.
    */
   readonly hasSnapshot: boolean;
+  /** Whether it has no snapshot or log, and is new until the peer chart learns otherwise. */
+  readonly seemsNew: boolean;
   readonly hasLogs: boolean;
   /** Whether the marker file `initialize` exists: the directory is empty on purpose. */
   readonly initialize: boolean;
@@ -210,9 +212,8 @@ function logEpoch({ lastZxid }: RecoveryContext): Epoch {
  */
 function isHistoryLost(context: RecoveryContext): boolean {
   if (context.origin === "repair") return true;
-  if (!context.epochFiles || context.initialize) return false;
+  if (!context.epochFiles || context.initialize || context.seemsNew) return false;
 
-  // With `db.autocreate`, a server without txns is new until the peer chart learns otherwise.
   const cameBackEmpty = context.lastZxid === NO_ZXID && !context.autoCreate;
   return cameBackEmpty || context.currentEpoch === NO_EPOCH;
 }

@@ -53,6 +53,7 @@ export const recoveryMachine = recoverySetup.createMachine({
     snapshots: [],
     skipped: 0,
     hasSnapshot: false,
+    seemsNew: false,
     hasLogs: false,
     initialize: false,
     cuts: [],
@@ -203,7 +204,7 @@ export const recoveryMachine = recoverySetup.createMachine({
               description: "The operator has declared that the server is new.",
               guard: "mayStartEmpty",
               target: "replaying",
-              actions: startWithEmptyTree,
+              actions: [assign({ seemsNew: true }), startWithEmptyTree],
             },
             {
               description:
