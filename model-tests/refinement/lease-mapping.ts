@@ -39,6 +39,9 @@ export class Sessions {
   /** The number of each session that is being checked. */
   readonly numbers = new Map<SessionId, number>();
 
+  /** The shortest timeout that a client has asked for, perhaps before its session was global. */
+  readonly shortestAskedMs = new Map<SessionId, number>();
+
   /** Until its upgrade is committed, a local session needs no lease. */
   readonly everGlobal = new Set<SessionId>();
 
@@ -153,10 +156,12 @@ export class LeaseMapping {
 
   /** Records a txn that creates or closes a session. To be called before the action `propose`. */
   proposes(history: number, { sessionId, cxid, body }: Txn): void {
-    const { numbers, timeoutsMs, expiries, closed, isStopped } = this.#options.sessions;
+    const { sessions } = this.#options;
+    const { numbers, timeoutsMs, expiries, closed, isStopped } = sessions;
 
     if (body.type === OpCode.createSession && !isStopped && !closed.has(sessionId)) {
-      if (!numbers.has(sessionId)) {
+      const isShortened = (sessions.shortestAskedMs.get(sessionId) ?? Infinity) < body.timeOut;
+      if (!numbers.has(sessionId) && !isShortened) {
         numbers.set(sessionId, timeoutsMs.length);
         timeoutsMs.push(body.timeOut);
       }

@@ -127,7 +127,8 @@ export class Refinement {
    * client away. The proof does not cover a shorter timeout, so the session is then left out.
    */
   timeoutAsked(id: SessionId, timeoutMs: number): void {
-    const { numbers, timeoutsMs } = this.#sessions;
+    const { numbers, timeoutsMs, shortestAskedMs } = this.#sessions;
+    shortestAskedMs.set(id, Math.min(timeoutMs, shortestAskedMs.get(id) ?? Infinity));
     if (timeoutMs < (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) numbers.delete(id);
   }
 
