@@ -207,6 +207,9 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     TIMING,
   ],
   "src/server/tree/tree-loader.ts": [DAMAGE, TOOLS],
+  "src/server/tree/tree-snapshotter.ts": [
+    "No closeSession with unlisted nodes falls into a snapshot; fuzzy-snapshot.test.ts has such.",
+  ],
   "src/server/tree/watches/": [NULL_PATHS, "No run has a thousand watches.", TOOLS],
   "src/server/sessions/expiry-report.ts": [
     "No session expires with more nodes than fit into one message.",
