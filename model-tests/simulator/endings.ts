@@ -42,9 +42,14 @@ export class Endings {
 
   /**
    * Requires that each client gets the answer to a new write. The write is an empty multi, which
-   * changes nothing. `circumstances` begins the message of a failure.
+   * changes nothing. `circumstances` begins the message of a failure. `mustWait` tells whether the
+   * servers are right to take no writes.
    */
-  async writes(clients: readonly WireClient[], circumstances: string): Promise<void> {
+  async writes(
+    clients: readonly WireClient[],
+    circumstances: string,
+    mustWait = (): boolean => false,
+  ): Promise<void> {
     const askedMs = new Map<WireClient, number>();
 
     // An idle client without an answer has either not asked yet, or lost its connection since.
@@ -58,7 +63,7 @@ export class Endings {
     };
 
     await this.#await(
-      () => clients.filter(isAnsweredOrAsk).length === clients.length,
+      () => clients.filter(isAnsweredOrAsk).length === clients.length || mustWait(),
       `${circumstances}, a client cannot write`,
     );
   }
