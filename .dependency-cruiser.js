@@ -56,12 +56,17 @@ const TOOLING = [
   "src/cli/(command-line|json-files|table).ts",
 ];
 
+/** The folders of `linearizability` that run the server's code, or watch it run. */
+const INSIDE_SERVERS = ["refinement", "server-rules", "steps"];
+
 /**
- * The folders of `linearizability`. Each may import those above it in this list. They run servers
- * as processes, and use the server's code only to read its files.
+ * The folders of `linearizability`. Each may import those above it in this list. Apart from
+ * `INSIDE_SERVERS`, they run servers as processes, and use the server's code only to read its
+ * files.
  */
 const FAULT_RUNS = [
   "history",
+  ...INSIDE_SERVERS,
   "traces",
   "checker",
   "report",
@@ -151,6 +156,13 @@ const LAYERS = {
       name,
       { imports: [...BELOW_FAULT_RUNS, ...FAULT_RUNS.slice(0, at)] },
     ]),
+  ),
+  ...Object.fromEntries(
+    INSIDE_SERVERS.map((name) => {
+      const above = FAULT_RUNS.slice(0, FAULT_RUNS.indexOf(`linearizability/${name}`));
+      const imports = [...TESTING, "src/host", ...BELOW_FAULT_RUNS, ...above];
+      return [`linearizability/${name}`, { imports }];
+    }),
   ),
   linearizability: { imports: [...BELOW_FAULT_RUNS, ...FAULT_RUNS] },
   "model-tests": { imports: [...TESTING, ...TOOLING, "src/cli/backup", "linearizability/"] },

@@ -19,10 +19,10 @@ import { SnapshotParser } from "../src/server/persistence/snapshot/snapshot-read
 import { Database } from "../src/server/tree/database.ts";
 import { checkHistory } from "./checker/check-history.ts";
 import { checkRun, type Judgement } from "./checker/check-run.ts";
-import { requestOf, writeOf } from "./checker/replay/requests/model-writes.ts";
-import { Fate } from "./checker/replay/timeline/timeline.ts";
 import { assertRobustVerdict } from "./checker/self-test/incomplete-records.ts";
 import { logOf } from "./checker/self-test/txns.ts";
+import { requestOf, writeOf } from "./checker/zxid-check/requests/model-writes.ts";
+import { Fate } from "./checker/zxid-check/timeline/timeline.ts";
 import { run } from "./faults/run.ts";
 import { planRun, type RunPlan } from "./faults/tiers.ts";
 import { HISTORY_FILE, type Line } from "./history/format.ts";
@@ -147,7 +147,7 @@ describe("a run of real processes, its leader killed", () => {
   test("is valid, with logs and without, and its traces follow the charts", () => {
     const { status, stdout } = command(original);
     expect(stdout).toContain("verdict: valid");
-    expect(stdout).toMatch(/replay .*: valid.*\n +search .*: valid/);
+    expect(stdout).toMatch(/zxids .*: valid.*\n +search .*: valid/);
     expect(stdout).toMatch(/traces +accepted/);
     expect(status).toBe(0);
     const blind = judge(original, "black");
@@ -163,9 +163,9 @@ describe("a run of real processes, its leader killed", () => {
   });
 
   test("has a backup that restores exactly what was acknowledged by a given time", async () => {
-    const { history, replay } = judge(original);
+    const { history, zxidCheck } = judge(original);
     const { operations, startedAt } = history;
-    const { timeline } = replay!;
+    const { timeline } = zxidCheck!;
 
     // The time is that of the middle one of all acknowledged writes, however many a busy machine
     // has managed. So there are writes on both sides of it.
@@ -221,18 +221,18 @@ describe("a run of real processes, its leader killed", () => {
 
   test("is rejected if no log contains an acknowledged write", () => {
     const path = copy("lost-write");
-    const { logs, replay } = judge(path);
-    const lost = replay!.log!.find(lastWrite(linesIn(path)).zxid);
+    const { logs, zxidCheck } = judge(path);
+    const lost = zxidCheck!.log!.find(lastWrite(linesIn(path)).zxid);
 
     for (const { server } of logs!) {
       rmSync(join(serverPath(path, server), "data"), { recursive: true });
     }
-    const kept = Array.from({ length: replay!.log!.count }, (_, row) => row).filter(
+    const kept = Array.from({ length: zxidCheck!.log!.count }, (_, row) => row).filter(
       (row) => row !== lost,
     );
     for (const { server } of logs!) {
       const log = join(serverPath(path, server), "log.100000001");
-      writeFileSync(log, logOf(kept.map((row) => replay!.log!.txn(row))));
+      writeFileSync(log, logOf(kept.map((row) => zxidCheck!.log!.txn(row))));
       writeFileSync(join(serverPath(path, server), "snapshot.0"), "");
     }
 

@@ -62,7 +62,7 @@ const command = commandLine(
   .option("--no-traces", "do not check the servers' traces")
   .option(
     "--speed",
-    "measure the checker's own speed: a million operations for the replay, 50,000 " +
+    "measure the checker's own speed: a million operations for the zxid check, 50,000 " +
       "on 250 keys for the search",
   )
   .optionsGroup("Traces of servers that ran with zoetrope.traceFile=PATH in their zoo.cfg:")

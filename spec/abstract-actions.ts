@@ -1,6 +1,6 @@
 /**
  * The link between the charts and the proof. spec/proof describes the protocol as abstract actions.
- * A chart says which of those actions each of its parts implements, and model-tests/refinement
+ * A chart says which of those actions each of its parts implements, and linearizability/refinement
  * checks that running servers keep to it.
  *
  * The names are listed here so that a server need not load the proof.

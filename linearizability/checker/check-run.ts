@@ -15,13 +15,13 @@ import { abbreviated } from "./findings/describe.ts";
 import { isDocumented } from "./findings/promises.ts";
 import type { Doubt } from "./findings/violation.ts";
 import { isRecordBroken } from "./findings/violation.ts";
-import { readServerLogs, type ServerLog } from "./replay/logs/server-log.ts";
 import { divergencesIn } from "./run/divergence.ts";
 import { type Experience, experienceOf } from "./run/experience.ts";
 import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
 import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";
 import { type Reach, reachOf } from "./run/reach.ts";
 import { earliestFirst } from "./verdict/order.ts";
+import { readServerLogs, type ServerLog } from "./zxid-check/logs/server-log.ts";
 
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
 export const EXIT_CODES: Readonly<Record<Result, number>> = { valid: 0, violation: 1, unknown: 2 };
@@ -123,14 +123,14 @@ export function checkRecorded(
       ? null
       : checkTracesOf(folder, manifest, history);
   const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
-  const timeline = checked.replay?.timeline ?? null;
+  const timeline = checked.zxidCheck?.timeline ?? null;
   const diverged =
     folder === null || box === "black" ? [] : divergencesIn(folder, manifest, history, timeline);
   const outsideHistory = [...diverged, ...(traces?.violations ?? []), ...ofRun.violations];
 
   // A system that promises only what ZooKeeper documents does not fail for lacking Zoetrope's
   // stronger guarantees. Such violations are still listed, after the binding ones.
-  const log = checked.replay?.log ?? null;
+  const log = checked.zxidCheck?.log ?? null;
   const found = earliestFirst([...checked.violations, ...outsideHistory], history, log).map(
     (violation) => ({ ...violation, summary: abbreviated(violation.summary) }),
   );
@@ -172,9 +172,9 @@ const NOT_CHECKED: Verdict = {
   doubts: [],
   caveats: [],
   remarks: [],
-  replay: null,
+  zxidCheck: null,
   search: null,
-  took: { replay: 0, search: 0 },
+  took: { zxidCheck: 0, search: 0 },
 };
 
 /**

@@ -1,6 +1,6 @@
 /**
  * `npm run check:linearizability -- --speed`: measures both algorithms on generated legal runs. The
- * replay (A), which replays in zxid order, gets a million operations; the search (B) gets 50,000
+ * zxid check (A) gets a million operations; the search (B) gets 50,000
  * operations on 250 znodes.
  */
 
@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
 import { readHistoryFile } from "../history/read-history.ts";
-import { readServerLogs } from "./replay/logs/server-log.ts";
-import { checkByReplay } from "./replay/replay.ts";
 import { checkBySearch } from "./search/search.ts";
+import { readServerLogs } from "./zxid-check/logs/server-log.ts";
+import { checkByZxids } from "./zxid-check/zxid-check.ts";
 
 const SERVERS = [1, 2, 3];
 
@@ -24,11 +24,11 @@ export function measureSpeed(print: (line: string) => void): number {
   const folder = mkdtempSync(join(tmpdir(), "zoetrope-speed-"));
   try {
     print("making a legal run of 1,000,000 operations, and one of 50,000 over 250 znodes …");
-    const replayRun = join(folder, "a");
+    const zxidCheckRun = join(folder, "a");
     const searchRun = join(folder, "b");
     const made = execaSync(
       process.execPath,
-      ["--max-old-space-size=6000", GENERATOR_PROGRAM, replayRun, searchRun],
+      ["--max-old-space-size=6000", GENERATOR_PROGRAM, zxidCheckRun, searchRun],
       {
         stdio: "inherit",
         reject: false,
@@ -36,20 +36,20 @@ export function measureSpeed(print: (line: string) => void): number {
     );
     if (made.failed) return 2;
 
-    const isReplayValid = measureReplay(replayRun, print);
+    const isZxidCheckValid = measureZxidCheck(zxidCheckRun, print);
     const isSearchValid = measureSearch(searchRun, print);
-    return isReplayValid && isSearchValid ? 0 : 2;
+    return isZxidCheckValid && isSearchValid ? 0 : 2;
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-function measureReplay(folder: string, print: (line: string) => void): boolean {
+function measureZxidCheck(folder: string, print: (line: string) => void): boolean {
   const clock = startClock();
   const history = readHistoryFile(join(folder, "history.jsonl"));
   const logs = SERVERS.flatMap((id) => readServerLogs(id, join(folder, "servers", String(id))));
   const read = clock();
-  const { violations, log } = checkByReplay(history, { logs, tickTimeMs: 1000 });
+  const { violations, log } = checkByZxids(history, { logs, tickTimeMs: 1000 });
   const done = clock();
 
   const resident = (process.resourceUsage().maxRSS / 1024).toFixed(0);

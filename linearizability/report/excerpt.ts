@@ -7,7 +7,7 @@
  * without a legal order proves a violation, whatever the other operations did.
  */
 import { parentOf } from "../../spec/models/znode-tree.ts";
-import { effectsOf, withoutNumber } from "../checker/replay/requests/effects.ts";
+import { effectsOf, withoutNumber } from "../checker/zxid-check/requests/effects.ts";
 import {
   type CreateMode,
   HISTORY_FORMAT,

@@ -67,7 +67,7 @@ export interface Explanation {
 
 /** Explains the first groups of violations. */
 export function explain(judgement: Judgement): Explanation[] {
-  // The search mostly repeats what the replay has said more precisely, so its violation is
+  // The search mostly repeats what the zxid check has said more precisely, so its violation is
   // explained only if it comes first.
   const isWorthExplaining = ({ first }: ViolationGroup, at: number, all: ViolationGroup[]) =>
     at === 0 ||
@@ -80,9 +80,9 @@ export function explain(judgement: Judgement): Explanation[] {
 }
 
 function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation {
-  const { history, replay, manifest } = judgement;
+  const { history, zxidCheck, manifest } = judgement;
   const violation = group.first;
-  const only = replay === null ? "search" : undefined;
+  const only = zxidCheck === null ? "search" : undefined;
   const minimal = minimise(history, violation, { ...manifest, only });
   const placed = orderOf(judgement, minimal, violation);
 
@@ -154,14 +154,14 @@ export function isWrongNote({ line }: Note, violation: Violation): boolean {
  * zxids.
  */
 function orderOf(
-  { history, replay }: Judgement,
+  { history, zxidCheck }: Judgement,
   { proof, ops }: Minimal,
   violation: Violation,
 ): Placed[] {
   const { operations } = history;
   const culprit = culpritOf(violation);
   const placeOf = (i: number): number =>
-    replay === null ? operations.zxid[i]! : replay.timeline.orderedAt[i]!;
+    zxidCheck === null ? operations.zxid[i]! : zxidCheck.timeline.orderedAt[i]!;
 
   const drawn = proof?.ops.length === ops.length ? historyOf(proof.lines) : null;
   const stuck = drawn !== null && hasAllWrites(drawn) ? checkBySearch(drawn).stuck : null;

@@ -66,7 +66,7 @@ export interface LanesData {
 
 /** Builds the data for a run. The view opens at the first violation, or else at the first fault. */
 export function lanesOf(
-  { history, replay }: Judgement,
+  { history, zxidCheck }: Judgement,
   explanations: readonly Explanation[],
 ): LanesData {
   const { operations, endedAt } = history;
@@ -107,8 +107,8 @@ export function lanesOf(
   // An event is linked to its cause by the zxid.
   const writers = new Map<number, number>();
   for (const i of drawn) {
-    if (replay !== null && replay.timeline.orderedAt[i]! > 0 && isWrite(operations.op[i]!)) {
-      writers.set(replay.timeline.orderedAt[i]!, i);
+    if (zxidCheck !== null && zxidCheck.timeline.orderedAt[i]! > 0 && isWrite(operations.op[i]!)) {
+      writers.set(zxidCheck.timeline.orderedAt[i]!, i);
     }
   }
 

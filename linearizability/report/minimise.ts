@@ -126,7 +126,8 @@ export function minimise(
   });
   const proof = excerpts.of({ ...first, ops: core });
 
-  // The replay names all operations that matter. The others only set the stage, and are not drawn.
+  // The zxid check names all operations that matter. The others only set the stage, and are not
+  // drawn.
   if (!isOfSearch(target) && proof.ops.length > MAX_DRAWN) return { proof, ops: ascending(named) };
 
   // Of a long proof, only the operations that matter most are drawn.

@@ -63,7 +63,7 @@ interface Moment {
 }
 
 /** null if the record has no time for the violation. */
-function momentOf({ history, replay }: Judgement, violation: Violation): Moment | null {
+function momentOf({ history, zxidCheck }: Judgement, violation: Violation): Moment | null {
   const { operations, connections, events, digests, servers, phases, startedAt } = history;
   const { ops, line, zxid, crashedServer, diverged, rule } = violation;
   if (startedAt === 0) return null;
@@ -85,7 +85,7 @@ function momentOf({ history, replay }: Judgement, violation: Violation): Moment 
   }
 
   // A violation in the logs has the time at which the leader made its txn.
-  const log = replay?.log;
+  const log = zxidCheck?.log;
   if (log?.orphans.has(zxid)) return { atMs: log.orphan(zxid).time, server: 0 };
   if (log && log.find(zxid) >= 0) return { atMs: log.txn(log.find(zxid)).time, server: 0 };
 

@@ -3,7 +3,7 @@
 /**
  * The rules that a trace can violate, one sentence each, as printed in the report. They say that a
  * server has followed its charts, and the last two that it has kept the main rules of Zab. All of
- * Zab is checked in simulated runs, by model-tests/refinement.
+ * Zab is checked in simulated runs, by linearizability/refinement.
  */
 export const RULES = {
   readable: "each line must have the format of a trace",

@@ -1,13 +1,17 @@
 /** An axiom that is false of real logs or real quorums would make the proof worthless. */
 import fc from "fast-check";
 import { expect, test } from "vitest";
+import { EMPTY, Histories } from "../../linearizability/refinement/abstract-state/histories.ts";
+import {
+  interpret,
+  isIn,
+  smallStructure,
+} from "../../linearizability/refinement/abstract-state/interpretation.ts";
+import { State } from "../../linearizability/refinement/abstract-state/state.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import { isQuorum, type QuorumConfig } from "../../spec/quorum.ts";
 import { makeZxid, type ServerId } from "../../spec/vocabulary.ts";
 import { findViolation } from "./counterexample.ts";
-import { EMPTY, Histories } from "./histories.ts";
-import { interpret, isIn, smallStructure } from "./interpretation.ts";
-import { State } from "./state.ts";
 
 const SERVERS = [1, 2, 3, 4, 5] as ServerId[];
 const ZXIDS = [0, 1, 2].flatMap((epoch) => [1, 2].map((counter) => makeZxid(epoch, counter)));

@@ -6,13 +6,27 @@
  * The solver looks for them in a small finite interpretation. The evaluator (state.ts) confirms
  * each one, so the two readings of the formulas check each other.
  */
+
+import {
+  describeBindings,
+  describeCell,
+} from "../../linearizability/refinement/abstract-state/describe.ts";
+import {
+  type Bindings,
+  type Interpretation,
+  State,
+} from "../../linearizability/refinement/abstract-state/state.ts";
+import {
+  affects,
+  claimsOf,
+  closed,
+  freeNames,
+  tuples,
+} from "../../linearizability/refinement/abstract-state/terms.ts";
 import { type Action, and, not, type Protocol, type Statements } from "../../spec/proof/logic.ts";
 import { assert } from "../../src/common/assert.ts";
-import { describeBindings, describeCell } from "./describe.ts";
 import { parse, SmallSmtWriter } from "./small-smt.ts";
 import type { Solve } from "./solver.ts";
-import { type Bindings, type Interpretation, State } from "./state.ts";
-import { affects, claimsOf, closed, freeNames, tuples } from "./terms.ts";
 
 /**
  * The first statement that does not hold, with the values for which it does not; null if all hold.

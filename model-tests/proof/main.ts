@@ -7,20 +7,23 @@
  * a theorem, and that the induction fails without any one guard.
  */
 import { isDeepStrictEqual } from "node:util";
+import {
+  interpret,
+  smallStructure,
+} from "../../linearizability/refinement/abstract-state/interpretation.ts";
+import { State } from "../../linearizability/refinement/abstract-state/state.ts";
+import { claimsOf } from "../../linearizability/refinement/abstract-state/terms.ts";
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import type { Actions, Statements } from "../../spec/proof/logic.ts";
 import { PROTOCOL, RESULTS, ZAB_RESULTS } from "../../spec/proof/protocol.ts";
 import { ZAB_ACTIONS } from "../../spec/proof/zab.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { breaksInvariantWithout, Counterexamples, findViolation } from "./counterexample.ts";
-import { interpret, smallStructure } from "./interpretation.ts";
 import { MISTAKES, withChanges } from "./mistakes.ts";
 import { type Obligation, obligationsOf } from "./obligations.ts";
 import { findRun } from "./random-runs.ts";
 import { type Solve, withSolver } from "./solver.ts";
-import { State } from "./state.ts";
 import { checkSyncPlans } from "./sync-plans.ts";
-import { claimsOf } from "./terms.ts";
 import { problemsOfTour, statesNearTour } from "./tour.ts";
 
 const actions: Actions = PROTOCOL.actions;

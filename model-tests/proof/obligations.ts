@@ -6,6 +6,14 @@
  * before a step, then each holds after it. Theorems follow from the invariants and from earlier
  * theorems, within one state. The division into lemmas only keeps each question small.
  */
+
+import {
+  affects,
+  claimsOf,
+  closed,
+  declarationsIn,
+  isVariable,
+} from "../../linearizability/refinement/abstract-state/terms.ts";
 import { below } from "../../spec/proof/axioms.ts";
 import {
   equal,
@@ -19,7 +27,6 @@ import {
   type Statements,
 } from "../../spec/proof/logic.ts";
 import { SmtWriter } from "./smt.ts";
-import { affects, claimsOf, closed, declarationsIn, isVariable } from "./terms.ts";
 
 export interface Obligation {
   /** "start", the name of an action, or "theorems". */

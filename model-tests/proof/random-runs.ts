@@ -7,15 +7,29 @@
  * decide. It only keeps to one leader and one epoch for a while (a "term"), because steps that
  * scatter over all leaders and epochs would hardly ever commit anything.
  */
+
+import {
+  describeBindings,
+  describeReads,
+} from "../../linearizability/refinement/abstract-state/describe.ts";
+import { EMPTY, Histories } from "../../linearizability/refinement/abstract-state/histories.ts";
+import {
+  interpret,
+  isIn,
+  isMajority,
+  setOf,
+  showServers,
+} from "../../linearizability/refinement/abstract-state/interpretation.ts";
+import {
+  type Bindings,
+  type Interpretation,
+  State,
+} from "../../linearizability/refinement/abstract-state/state.ts";
+import { closed, freeNames } from "../../linearizability/refinement/abstract-state/terms.ts";
 import type { Action, Actions, Formula, Name, Statements } from "../../spec/proof/logic.ts";
 import * as zab from "../../spec/proof/zab-state.ts";
 import { counterOf, epochOf, makeZxid } from "../../spec/vocabulary.ts";
 import { Random } from "../../src/testing/random.ts";
-import { describeBindings, describeReads } from "./describe.ts";
-import { EMPTY, Histories } from "./histories.ts";
-import { interpret, isIn, isMajority, setOf, showServers } from "./interpretation.ts";
-import { type Bindings, type Interpretation, State } from "./state.ts";
-import { closed, freeNames } from "./terms.ts";
 
 const SERVERS = [1, 2, 3];
 const MAJORITIES = [[1, 2], [1, 3], [2, 3], SERVERS].map(setOf);

@@ -3,6 +3,14 @@
  * searches. Every quantifier is expanded into its instances. The solver decides such a question
  * quickly, and its answer can be read as a concrete state.
  */
+
+import {
+  type Cell,
+  type Interpretation,
+  State,
+  type Value,
+} from "../../linearizability/refinement/abstract-state/state.ts";
+import { isVariable, tuples } from "../../linearizability/refinement/abstract-state/terms.ts";
 import {
   type Declaration,
   type Name,
@@ -12,8 +20,6 @@ import {
   type Term,
 } from "../../spec/proof/logic.ts";
 import { call, define, list, real, SmtWriter } from "./smt.ts";
-import { type Cell, type Interpretation, State, type Value } from "./state.ts";
-import { isVariable, tuples } from "./terms.ts";
 
 /** A value in SMT-LIB. An element of an enumerated sort is written like `Server_1`. */
 function literal(sort: Sort, value: Value): string {

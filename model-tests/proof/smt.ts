@@ -3,8 +3,12 @@
  * state variable is a function of its parameters, and the variable `x` is called `x.next` after an
  * action. The proof trusts this translation.
  */
+
+import {
+  declarationsOf,
+  isVariable,
+} from "../../linearizability/refinement/abstract-state/terms.ts";
 import type { Action, Declaration, Name, Protocol, Sort, Term } from "../../spec/proof/logic.ts";
-import { declarationsOf, isVariable } from "./terms.ts";
 
 /** An S-expression. */
 export const list = (...items: readonly string[]): string => `(${items.join(" ")})`;

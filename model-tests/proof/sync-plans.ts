@@ -6,14 +6,22 @@
  * The start of an epoch as a last zxid, which only Apache's learners report, is outside the proof.
  * The search `sync-plan` covers it.
  */
+
+import {
+  EMPTY,
+  Histories,
+  showZxid,
+} from "../../linearizability/refinement/abstract-state/histories.ts";
+import {
+  interpret,
+  PHASE_NAMES,
+} from "../../linearizability/refinement/abstract-state/interpretation.ts";
+import { State } from "../../linearizability/refinement/abstract-state/state.ts";
+import { tuples } from "../../linearizability/refinement/abstract-state/terms.ts";
 import { planSync, planWithin, type SyncPlan } from "../../spec/ensemble/sync-plan.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import * as zab from "../../spec/proof/zab-state.ts";
 import { type Epoch, epochOf, makeZxid, NO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
-import { EMPTY, Histories, showZxid } from "./histories.ts";
-import { interpret, PHASE_NAMES } from "./interpretation.ts";
-import { State } from "./state.ts";
-import { tuples } from "./terms.ts";
 
 /** Histories have up to two txns in each of these epochs. */
 const EPOCHS = [1, 2, 3];

@@ -7,20 +7,19 @@
  * are histories, q is a set of servers, r a round of the election, x a session and t a time.
  */
 
+import { describeBindings } from "../../linearizability/refinement/abstract-state/describe.ts";
+import { EMPTY } from "../../linearizability/refinement/abstract-state/histories.ts";
+import { setOf } from "../../linearizability/refinement/abstract-state/interpretation.ts";
+import {
+  type Interpretation,
+  State,
+} from "../../linearizability/refinement/abstract-state/state.ts";
+import { claimsOf } from "../../linearizability/refinement/abstract-state/terms.ts";
+import type { ArgumentsOf } from "../../linearizability/refinement/actor.ts";
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import { PROTOCOL } from "../../spec/proof/protocol.ts";
 import { findViolation } from "./counterexample.ts";
-import { describeBindings } from "./describe.ts";
-import { EMPTY } from "./histories.ts";
-import { setOf } from "./interpretation.ts";
-import { type Interpretation, State } from "./state.ts";
-import { claimsOf } from "./terms.ts";
 
-/** A value for each parameter of the action with this name. */
-export type ArgumentsOf<Name extends ActionName> = Record<
-  keyof (typeof PROTOCOL.actions)[Name]["params"],
-  number
->;
 type Step = { [Name in ActionName]: readonly [Name, ArgumentsOf<Name>] }[ActionName];
 
 /** The histories [1.1] and [1.1 1.2]. The first txn is a reconfig after which s2 decides alone. */

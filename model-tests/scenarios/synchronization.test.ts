@@ -1,12 +1,12 @@
 /** Synchronization in difficult conditions: large trees, slow links, and logs with gaps. */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
+import { before } from "../../linearizability/refinement/intercept.ts";
 import { checkTraces } from "../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import type { PeerStateName } from "../../spec/peer/peer.machine.ts";
 import { parseConfig, withMyId } from "../../src/server/config/config.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { before } from "../refinement/intercept.ts";
 
 const serving = (ensemble: ScenarioEnsemble, servers: readonly SimServer[], withinMs = 30_000) =>
   ensemble.until(() => servers.every((server) => ensemble.serving().includes(server)), withinMs);

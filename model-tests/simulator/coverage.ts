@@ -5,10 +5,10 @@
  * turns, and so aim its fault at a precise moment.
  */
 import type { AnyStateNode } from "xstate";
+import { before } from "../../linearizability/refinement/intercept.ts";
 import { machineOf } from "../../linearizability/traces/life.ts";
 import { charts } from "../../spec/charts.ts";
 import type { Server } from "../../src/server/server.ts";
-import { before } from "../refinement/intercept.ts";
 
 export class Coverage {
   /** The leaf states that were reached, such as `peer: following.broadcast`. */

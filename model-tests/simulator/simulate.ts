@@ -9,9 +9,9 @@ import { seedDataDir } from "../../harness/processes/disk/seeded-data-dir.ts";
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { RequestSource } from "../../harness/requests/request-source.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
-import { serverLogOf } from "../../linearizability/checker/replay/logs/server-log.ts";
 import { logOf } from "../../linearizability/checker/self-test/txns.ts";
 import { earliestFirst } from "../../linearizability/checker/verdict/order.ts";
+import { serverLogOf } from "../../linearizability/checker/zxid-check/logs/server-log.ts";
 import { runPhases } from "../../linearizability/faults/phases.ts";
 import { historyOf } from "../../linearizability/history/read-history.ts";
 import { SIMULATED_NEMESES } from "../../linearizability/nemeses/index.ts";
@@ -73,7 +73,7 @@ const OLD_EPOCHS = [8, 14, 18, 98, 254, 65_534];
 
 /**
  * The states per znode that the history checker may visit in its search for a legal order. Its
- * other algorithm, the replay in zxid order, decides in any case.
+ * other algorithm, the zxid check, decides in any case.
  */
 const SEARCH_BUDGET = 2000;
 
@@ -564,9 +564,9 @@ class Simulation {
       isContended: this.#workloads.some(({ isContended }) => isContended),
     };
     const history = historyOf(this.#recorder.take());
-    const { violations, doubts, replay } = checkHistory(history, options);
+    const { violations, doubts, zxidCheck } = checkHistory(history, options);
 
-    const sorted = earliestFirst(violations, history, replay?.log ?? null);
+    const sorted = earliestFirst(violations, history, zxidCheck?.log ?? null);
     for (const { property, anomaly, summary } of sorted) {
       verdict.fail(property, `${anomaly}: ${summary}`);
     }

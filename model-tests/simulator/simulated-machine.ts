@@ -10,7 +10,7 @@ import type { DataFiles, Heal, Machine } from "../../harness/processes/testbed.t
 import {
   logOfFiles,
   type ServerLog,
-} from "../../linearizability/checker/replay/logs/server-log.ts";
+} from "../../linearizability/checker/zxid-check/logs/server-log.ts";
 import { MAY_NOT_NOTICE } from "../../linearizability/nemeses/damage.ts";
 import type { ServerId, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { DiskArea } from "../../src/common/io/disk-io.ts";

@@ -2,7 +2,10 @@
  * Reads the txns in a server's log and describes them, so that a differential test can compare what
  * Zoetrope and Apache ZooKeeper have logged for the same requests.
  */
-import { entryAt, readServerLogs } from "../../linearizability/checker/replay/logs/server-log.ts";
+import {
+  entryAt,
+  readServerLogs,
+} from "../../linearizability/checker/zxid-check/logs/server-log.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn, type TxnBody } from "../../src/common/protocol/txn.ts";

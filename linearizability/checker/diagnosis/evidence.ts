@@ -6,10 +6,10 @@
 import type { History } from "../../history/history.ts";
 import { isRead, isWrite, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeAnswer, quote } from "../findings/describe.ts";
-import { type Effect, effectsOf, withoutNumber } from "../replay/requests/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import { type Partition, parentOf } from "../search/partitions.ts";
 import { ZnodeModel } from "../search/znode-model.ts";
+import { type Effect, effectsOf, withoutNumber } from "../zxid-check/requests/effects.ts";
 import type { Legal } from "./variant.ts";
 
 export interface Evidence {

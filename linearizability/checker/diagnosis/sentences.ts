@@ -7,9 +7,9 @@
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { describeRequest, quote } from "../findings/describe.ts";
 import { capitalized } from "../findings/phrases.ts";
-import type { Effect } from "../replay/requests/effects.ts";
 import { clientOf } from "../search/constraints.ts";
 import { parentOf } from "../search/partitions.ts";
+import type { Effect } from "../zxid-check/requests/effects.ts";
 import { type Evidence, lastUpdateOf } from "./evidence.ts";
 
 export function sentencesOf(operations: Operations, evidence: Evidence): string {

@@ -54,7 +54,7 @@ export type Property =
 export interface Violation {
   readonly property: Property;
 
-  /** The checker's rule, such as "4 replay"; for the search, the name of the model. */
+  /** The checker's rule, such as "4 writes"; for the search, the name of the model. */
   readonly rule: string;
 
   /** Short name of the anomaly: "lost write". */
@@ -110,7 +110,7 @@ export function culpritOf({ ops, blamesLine }: Violation): number {
   return blamesLine ? -1 : (ops[0] ?? -1);
 }
 
-/** Whether the search has found the violation, and not the replay. */
+/** Whether the search has found the violation, and not the zxid check. */
 export function isOfSearch({ rule }: Violation): boolean {
   return rule === "search" || rule === "diagnosis";
 }
@@ -162,7 +162,7 @@ export function isRecordBroken({ reason }: Doubt): boolean {
   ].includes(reason);
 }
 
-/** What the replay may meet and be unable to judge. left-out.ts has the words for each. */
+/** What the zxid check may meet and be unable to judge. left-out.ts has the words for each. */
 export type LeftOut =
   | "refusal"
   | "config watch"

@@ -13,8 +13,8 @@ import type { History } from "../../history/history.ts";
 import { hex } from "../findings/describe.ts";
 import { clientsRequest } from "../findings/phrases.ts";
 import type { Violation } from "../findings/violation.ts";
-import { lowerBound } from "../replay/logs/merged-log.ts";
-import type { Timeline } from "../replay/timeline/timeline.ts";
+import { lowerBound } from "../zxid-check/logs/merged-log.ts";
+import type { Timeline } from "../zxid-check/timeline/timeline.ts";
 import { faultThatChangedFiles } from "./other-evidence.ts";
 
 /** A line of a server's log, which begins with its time. */

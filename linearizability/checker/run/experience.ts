@@ -9,9 +9,9 @@ import type { Program } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isWrite, Op, Outcome } from "../../history/operations.ts";
 import { counted, describeRequest } from "../findings/describe.ts";
-import { isFailedMulti } from "../replay/requests/model-writes.ts";
-import { txnTimeUs } from "../replay/sessions/sessions.ts";
-import { Fate, type Timeline } from "../replay/timeline/timeline.ts";
+import { isFailedMulti } from "../zxid-check/requests/model-writes.ts";
+import { txnTimeUs } from "../zxid-check/sessions/sessions.ts";
+import { Fate, type Timeline } from "../zxid-check/timeline/timeline.ts";
 import { faultPeriodsOf } from "./fault-free-periods.ts";
 import { countsAsWork } from "./figures.ts";
 
@@ -67,7 +67,7 @@ const AFTERMATH_US = 2_000_000;
 /** At most this many incidents are told after each fault. */
 const MAX_INCIDENTS_PER_FAULT = 8;
 
-/** @param timeline the order that the replay has found; null if it has not run */
+/** @param timeline the order that the zxid check has found; null if it has not run */
 export function experienceOf(
   history: History,
   { procs, command, ending, endedAt, failure, hasOutlivedSessions }: Program,

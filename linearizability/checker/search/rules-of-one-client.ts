@@ -1,6 +1,6 @@
 /**
  * Two rules that need neither zxids nor a search, because they look at one client's requests alone.
- * The replay has rules of its own for them (replay/order and replay/sessions).
+ * The zxid check has rules of its own for them (zxid-check/order and zxid-check/sessions).
  */
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";

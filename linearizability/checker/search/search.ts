@@ -1,7 +1,7 @@
 /**
  * The search, one of the checker's two algorithms (B): looks for any legal order of the operations.
- * As an independent second opinion, it trusts no zxid and shares no code with the replay, which
- * replays in zxid order.
+ * As an independent second opinion, it trusts no zxid and shares no code with the zxid check, which
+ * executes in zxid order.
  *
  * The history is divided into partitions (groups of znodes that can be judged alone), and Wing,
  * Gong and Lowe's search is applied to each. The partitions take turns with growing budgets, so
@@ -195,7 +195,7 @@ class PartitionedSearch {
       ? new ZxidHints(history.operations, options.loggedZxids)
       : null;
 
-    // left-out.ts reports these znodes, unless the replay has judged them with the logs.
+    // left-out.ts reports these znodes, unless the zxid check has judged them with the logs.
     const isChangedByKeeper = changedByKeeper(history.operations);
     const groups = partition(history)
       .filter(({ paths }) => !paths.some((path) => isChangedByKeeper(path) || isQuotaUsage(path)))

@@ -35,10 +35,10 @@ export function doubtsAboutUnknowns(history: History, options: SearchOptions): D
     doubts.push({ reason: "not checked", summary, concerns: ["C2 FIFO client order"] });
   }
 
-  // The recorder of this project notes all changes of a connection, and the replay judges by those
-  // whether sessions expire.
-  const isLeftToReplay = history.connections.length > 0 && options.triesZxids;
-  const isInDoubt = !isLeftToReplay && hasExpiredOwner(history);
+  // The recorder of this project notes all changes of a connection, and the zxid check judges by
+  // those whether sessions expire.
+  const isLeftToZxidCheck = history.connections.length > 0 && options.triesZxids;
+  const isInDoubt = !isLeftToZxidCheck && hasExpiredOwner(history);
   const owned = isInDoubt ? illegalUnder({ ...ALL_RULES, trustsExpiries: true }) : null;
   if (owned !== null) {
     const summary =

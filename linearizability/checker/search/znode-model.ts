@@ -2,7 +2,7 @@
  * The model of znodes against which the search tests an order: value and version in one state (as
  * in Jepsen's test of etcd), existence, and the counter for sequential children. Registers, sets,
  * queues and locks can all be expressed with it. It was written from the programmer's guide and
- * shares no code with the other algorithm (the replay) and its reference tree.
+ * shares no code with the other algorithm (the zxid check) and its reference tree.
  *
  * Errors are names such as "NONODE", and "" is success. `i` is the index of an operation in the
  * history, and `index` that of an entry in the search.

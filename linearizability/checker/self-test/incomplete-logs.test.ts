@@ -11,7 +11,7 @@ import { makeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import { readServerLogs, type ServerLog, serverLogOf } from "../replay/logs/server-log.ts";
+import { readServerLogs, type ServerLog, serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { HistoryWriter, type PendingRequest } from "./history-writer.ts";
 import { create } from "./requests.ts";
 import { logOf, withDigests } from "./txns.ts";

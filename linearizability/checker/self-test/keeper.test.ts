@@ -9,7 +9,7 @@ import type { KeeperOperation, Result, SubOperation } from "../../history/format
 import { readHistoryLines } from "../../history/read-history.ts";
 import { recordedValue } from "../../history/values.ts";
 import { checkHistory, type Verdict } from "../check-history.ts";
-import { serverLogOf } from "../replay/logs/server-log.ts";
+import { serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { HistoryWriter, statRecord } from "./history-writer.ts";
 import { type ClientRequest, create } from "./requests.ts";
 import { logOf } from "./txns.ts";

@@ -6,7 +6,7 @@ import { makeTxn, type TxnBody } from "../../../src/common/protocol/txn.ts";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import { serverLogOf } from "../replay/logs/server-log.ts";
+import { serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { HistoryWriter } from "./history-writer.ts";
 import { create } from "./requests.ts";
 import { logOf } from "./txns.ts";

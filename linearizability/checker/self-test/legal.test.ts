@@ -3,9 +3,9 @@ import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory, type Verdict } from "../check-history.ts";
-import { serverLogOf } from "../replay/logs/server-log.ts";
-import { checkByReplay } from "../replay/replay.ts";
 import { checkBySearch } from "../search/search.ts";
+import { serverLogOf } from "../zxid-check/logs/server-log.ts";
+import { checkByZxids } from "../zxid-check/zxid-check.ts";
 import { type GeneratorOptions, LegalHistoryGenerator } from "./history-generator.ts";
 import { everything } from "./mixes.ts";
 import { play, type Twin } from "./script.ts";
@@ -71,7 +71,7 @@ test("a hundred valid histories cause no violation if other clients may have wri
 test("two hundred valid histories without logs cause no false alarm", () => {
   for (const seed of seeds(200)) {
     const { history } = generateRun({ ...optionsOf(seed), writesReturn: true }, 150);
-    const verdict = checkByReplay(history, { logs: null, tickTimeMs: TICK_MS });
+    const verdict = checkByZxids(history, { logs: null, tickTimeMs: TICK_MS });
     expect(alarms(verdict), `TEST_SEED=${seed}`).toEqual([]);
   }
 });

@@ -9,9 +9,9 @@ import type { History } from "../../history/history.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { describeOp } from "../findings/describe.ts";
-import { serverLogOf } from "../replay/logs/server-log.ts";
 import { partition } from "../search/partitions.ts";
 import { checkBySearch } from "../search/search.ts";
+import { serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { hasOrder, hasZxidOrder } from "./oracle.ts";
 import { type SmallHistory, smallHistory } from "./small-histories.ts";
 import { logOf } from "./txns.ts";
@@ -78,16 +78,16 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
 
   const logs = [serverLogOf(1, [logOf(small.txns)])];
   const logged = hasZxidOrder(history, fatesOf(small, history));
-  const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "replay" });
+  const white = checkHistory(history, { logs, tickTimeMs: TICK_MS, only: "zxids" });
   // The invariants of rule 11 demand more than an order, which is all that the oracle looks for.
   const isOrdered =
     white.doubts.length === 0 && white.violations.every(({ rule }) => rule === "11 invariants");
   if (isOrdered !== logged) {
-    return `with logs the replay says ${white.verdict}; the oracle ${logged}`;
+    return `with logs the zxid check says ${white.verdict}; the oracle ${logged}`;
   }
 
   const traced = hasZxidOrder(history, null);
-  const black = checkHistory(history, { ...BLACK_BOX, only: "replay" });
+  const black = checkHistory(history, { ...BLACK_BOX, only: "zxids" });
   const both = black.verdict === "valid" && search === "valid";
 
   if (!both && traced) {
@@ -95,7 +95,7 @@ function compare(small: SmallHistory, history: History, counted: Counted): strin
     return `without logs the checkers refuse what the oracle takes: ${summary}`;
   }
   if (logged && !traced) return "with logs the oracle takes what it refuses without";
-  if (traced && !ordered) return "there is a replay, but no order";
+  if (traced && !ordered) return "the zxids fit, but no order";
   if (!small.altered && !logged) return "it was legal when it was made";
 
   if (logged) {

@@ -6,7 +6,7 @@ import { describe, expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import type { ServerLog } from "../replay/logs/server-log.ts";
+import type { ServerLog } from "../zxid-check/logs/server-log.ts";
 import { ANSWERS } from "./pairs/answers.ts";
 import { LOGS } from "./pairs/logs.ts";
 import { ORDER } from "./pairs/order.ts";

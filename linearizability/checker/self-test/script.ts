@@ -19,7 +19,7 @@ import { OPEN } from "../../../harness/wire/raw-requests.ts";
 import type { ClientStat } from "../../../spec/models/znode-tree.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import type { Line, StatRecord, SubOperation, WatchEvent } from "../../history/format.ts";
-import type { ServerLog } from "../replay/logs/server-log.ts";
+import type { ServerLog } from "../zxid-check/logs/server-log.ts";
 import { HistoryWriter, type PendingRequest, statRecord } from "./history-writer.ts";
 import { type ClientRequest, create } from "./requests.ts";
 import { tamperedLogs } from "./tamper.ts";

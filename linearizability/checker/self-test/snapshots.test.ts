@@ -13,7 +13,7 @@ import { SNAPSHOT_HEADER_BYTES } from "../../../src/server/persistence/snapshot/
 import { Database } from "../../../src/server/tree/database.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
-import { type ServerLog, serverLogOf } from "../replay/logs/server-log.ts";
+import { type ServerLog, serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { HistoryWriter } from "./history-writer.ts";
 import { create } from "./requests.ts";
 import { logOf } from "./txns.ts";

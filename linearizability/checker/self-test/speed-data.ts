@@ -1,6 +1,6 @@
 /**
  * A program that `../speed.ts` starts: it writes two large legal runs into the folders given as
- * arguments, one to measure the replay (the replay) and one to measure the search.
+ * arguments, one to measure the zxid check and one to measure the search.
  */
 
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
@@ -41,7 +41,7 @@ const WEIGHTS = {
   multi: 0.3,
 };
 
-const REPLAY_RUN: SpeedRun = {
+const ZXID_CHECK_RUN: SpeedRun = {
   operations: 1_000_000,
   procs: 20,
   pipeline: 5,
@@ -97,6 +97,6 @@ function writeRun(folder: string, { operations, ...load }: SpeedRun): void {
   writeFileSync(join(folder, MANIFEST_FILE), JSON.stringify(manifest, null, 2));
 }
 
-const [replay, search] = process.argv.slice(2);
-writeRun(replay!, REPLAY_RUN);
+const [zxidCheck, search] = process.argv.slice(2);
+writeRun(zxidCheck!, ZXID_CHECK_RUN);
 writeRun(search!, SEARCH_RUN);

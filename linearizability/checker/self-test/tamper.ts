@@ -22,7 +22,7 @@ import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { makeTxn, type Txn, type TxnBody } from "../../../src/common/protocol/txn.ts";
-import { type ServerLog, serverLogOf } from "../replay/logs/server-log.ts";
+import { type ServerLog, serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { type HistoryWriter, STARTED_AT } from "./history-writer.ts";
 import { logOf, withDigests } from "./txns.ts";
 

@@ -6,9 +6,9 @@ import { decodeTxn, makeTxn } from "../../../src/common/protocol/txn.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import type { Violation } from "../findings/violation.ts";
-import { entryAt, serverLogOf } from "../replay/logs/server-log.ts";
 import { play } from "../self-test/script.ts";
 import { logOf } from "../self-test/txns.ts";
+import { entryAt, serverLogOf } from "../zxid-check/logs/server-log.ts";
 import { describeFolds, foldViolations, membersOf } from "./folding.ts";
 
 /** From the write of "lost" on, only server 3 has the txns. Client 2's session is among them. */

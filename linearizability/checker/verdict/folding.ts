@@ -11,7 +11,7 @@ import type { Judgement } from "../check-run.ts";
 import { counted } from "../findings/describe.ts";
 import { titleOf } from "../findings/promises.ts";
 import { isOfSearch, type Violation } from "../findings/violation.ts";
-import type { MergedLog } from "../replay/logs/merged-log.ts";
+import type { MergedLog } from "../zxid-check/logs/merged-log.ts";
 import { holeAt, lossOf } from "./lost-txns.ts";
 
 export interface ViolationGroup {
@@ -27,7 +27,7 @@ export interface ViolationGroup {
   readonly probableConsequences: Violation[];
 }
 
-type Evidence = Pick<Judgement, "violations" | "history" | "replay">;
+type Evidence = Pick<Judgement, "violations" | "history" | "zxidCheck">;
 
 /** The finding about servers that have not come back (faults/phases.ts). */
 const NOT_SERVING = /^Not every server serves clients after the last fault: (\d+(?:, \d+)*) /;
@@ -75,7 +75,7 @@ function isSameKind(a: Violation, b: Violation): boolean {
 }
 
 function follows(evidence: Evidence, violation: Violation, cause: Violation): boolean {
-  const log = evidence.replay?.log;
+  const log = evidence.zxidCheck?.log;
   const loss = log && lossOf(log, cause);
   if (!loss) return false;
 
@@ -97,7 +97,7 @@ function probablyFollows(evidence: Evidence, violation: Violation, cause: Violat
   const isLater = cause.line >= 0 && violation.line > cause.line;
   if (isSameZnode && isLater && changesTheTree(cause)) return true;
 
-  // The search reports only one contradiction, which the replay has usually seen too.
+  // The search reports only one contradiction, which the zxid check has usually seen too.
   if (isOfSearch(violation) && cause.ops.some((i) => violation.ops.includes(i))) return true;
 
   // A log that lacks a txn has a gap before the next one.
@@ -106,7 +106,7 @@ function probablyFollows(evidence: Evidence, violation: Violation, cause: Violat
 
   if (cause.crashedServer !== undefined) return isOnlyAboutCrashed(evidence, violation, cause);
 
-  const log = evidence.replay?.log;
+  const log = evidence.zxidCheck?.log;
   const loss = log && lossOf(log, cause);
   if (!loss) return false;
 
@@ -130,7 +130,7 @@ function probablyFollows(evidence: Evidence, violation: Violation, cause: Violat
 
 /** Whether the violation is that a write was executed or logged wrongly. */
 function changesTheTree({ rule }: Violation): boolean {
-  return rule === "4 replay" || rule === "2 unknown writes";
+  return rule === "4 writes" || rule === "2 unknown writes";
 }
 
 /** Whether the violation is that servers do not serve at the end, which have all crashed. */
@@ -210,8 +210,8 @@ function kindsOf(violations: readonly Violation[]): Violation[][] {
   return groups(violations, titleOf).map(([, kind]) => kind);
 }
 
-/** The replay keeps only the first violations of each anomaly, and just counts the others. */
-function atLeast({ violations, replay }: Evidence, { anomaly }: Violation): string {
+/** The zxid check keeps only the first violations of each anomaly, and just counts the others. */
+function atLeast({ violations, zxidCheck }: Evidence, { anomaly }: Violation): string {
   const kept = violations.filter((violation) => violation.anomaly === anomaly).length;
-  return (replay?.counts.get(anomaly) ?? 0) > kept ? "at least " : "";
+  return (zxidCheck?.counts.get(anomaly) ?? 0) > kept ? "at least " : "";
 }

@@ -7,9 +7,9 @@ import { type History, hasAllWrites } from "../../history/history.ts";
 import { isRead, isSubtreeRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { counted } from "../findings/describe.ts";
 import type { Caveat, Doubt, LeftOut, Property } from "../findings/violation.ts";
-import type { ReplayVerdict } from "../replay/replay.ts";
 import { STATE_ERRORS } from "../search/constraints.ts";
 import type { SearchVerdict } from "../search/search.ts";
+import type { ZxidCheckVerdict } from "../zxid-check/zxid-check.ts";
 
 /** At most this many groups of znodes are named for each reason. */
 const MAX_NAMED = 3;
@@ -44,7 +44,7 @@ const PASSING_ERRORS = new Set([
 
 export interface Checks {
   /** null if that algorithm has not run. */
-  readonly replay: ReplayVerdict | null;
+  readonly zxidCheck: ZxidCheckVerdict | null;
   readonly search: SearchVerdict | null;
 
   readonly hasLogs: boolean;
@@ -62,14 +62,14 @@ export function leftOutOf(
     doubts: [...doubts, ...eventsWithoutWatch(checks)],
     caveats: [
       ...caveats,
-      ...leftOutByReplay(checks),
+      ...leftOutByZxidCheck(checks),
       ...otherRequests(history),
       ...omittedFields(history, checks),
     ],
   };
 }
 
-/** The words for what the replay has counted, and the properties that it concerns. */
+/** The words for what the zxid check has counted, and the properties that it concerns. */
 const WORDS: Readonly<Record<Exclude<LeftOut, "event">, (count: number) => Caveat>> = {
   refusal: (count) => ({
     concerns: ["C1 linearizable writes", "C11 ACLs decide access"],
@@ -100,8 +100,8 @@ function watchesThat(which: string): (count: number) => Caveat {
   });
 }
 
-function leftOutByReplay({ replay, hasLogs }: Checks): Caveat[] {
-  return [...(replay?.leftOut ?? [])].flatMap(([what, count]) => {
+function leftOutByZxidCheck({ zxidCheck, hasLogs }: Checks): Caveat[] {
+  return [...(zxidCheck?.leftOut ?? [])].flatMap(([what, count]) => {
     // Without logs, `believedErrors` has named the refusals.
     const isNamedElsewhere = what === "event" || (what === "refusal" && !hasLogs);
     return isNamedElsewhere ? [] : WORDS[what](count);
@@ -109,8 +109,8 @@ function leftOutByReplay({ replay, hasLogs }: Checks): Caveat[] {
 }
 
 /** An event without a recorded watch is a violation, unless the record has missed the watch. */
-function eventsWithoutWatch({ replay }: Checks): Doubt[] {
-  const count = replay?.leftOut.get("event") ?? 0;
+function eventsWithoutWatch({ zxidCheck }: Checks): Doubt[] {
+  const count = zxidCheck?.leftOut.get("event") ?? 0;
   if (count === 0) return [];
 
   const summary =
@@ -157,14 +157,14 @@ function leftOutByAlgorithms(
   history: History,
   checks: Checks,
 ): { doubts: Doubt[]; caveats: Caveat[] } {
-  const { replay, search, hasLogs, ignoresZxids } = checks;
+  const { zxidCheck, search, hasLogs, ignoresZxids } = checks;
   const doubts = (search?.result === "unknown" ? search.undecided : [])
     .slice(0, MAX_NAMED)
     .map((summary): Doubt => ({ reason: "search too long", summary, concerns: OF_SEARCH }));
-  if (hasLogs && replay !== null) return { doubts, caveats: [] };
+  if (hasLogs && zxidCheck !== null) return { doubts, caveats: [] };
 
   const ofKeeper = history.operations.countOfKeeper();
-  if (ofKeeper > 0 && replay === null) {
+  if (ofKeeper > 0 && zxidCheck === null) {
     const summary =
       `Left out: ${counted(ofKeeper, "request")} of ClickHouse Keeper, and the znodes that they ` +
       "may have changed. They can be checked only if every response has its zxid.";
@@ -172,7 +172,7 @@ function leftOutByAlgorithms(
     return { doubts, caveats: [] };
   }
 
-  if (!hasAllWrites(history) && replay === null) {
+  if (!hasAllWrites(history) && zxidCheck === null) {
     const summary =
       "The header says that the tree did not begin empty, or that others write to it. Such a " +
       "history can be checked only if every response has its zxid.";
@@ -186,14 +186,14 @@ function leftOutByAlgorithms(
     ...believedErrors(history, checks),
   ];
 
-  if (replay !== null) {
-    // The replay has judged the znodes that the search has skipped, but not their lost writes.
+  if (zxidCheck !== null) {
+    // The zxid check has judged the znodes that the search has skipped, but not their lost writes.
     if (skipped.length > 0) {
       const why = skipped.length > 1 ? `for example, ${skipped[0]}` : skipped[0];
       caveats.push({ concerns: OF_SEARCH, leftOut: `unanswered writes to some znodes (${why})` });
     }
-    caveats.push(...leftToReplay(search));
-    if (!replay.isPartial) caveats.push(...uncertainWatches(history, replay));
+    caveats.push(...leftToZxidCheck(search));
+    if (!zxidCheck.isPartial) caveats.push(...uncertainWatches(history, zxidCheck));
     return { doubts, caveats };
   }
 
@@ -222,7 +222,7 @@ function leftOutByAlgorithms(
 }
 
 /** Without logs, only the search can tell whether unanswered writes explain the later answers. */
-function leftToReplay(search: SearchVerdict | null): Caveat[] {
+function leftToZxidCheck(search: SearchVerdict | null): Caveat[] {
   if (search?.result !== "valid") return [];
 
   const groups = counted(search.undecided.length, "group");
@@ -253,13 +253,13 @@ function onlyWithZxids({ operations, events }: History): Caveat[] {
   return caveats;
 }
 
-/** Only the replay compares a whole Stat, and only if the Stat has all its fields. */
-function statsLeftOut(operations: Operations, { replay }: Checks): Caveat[] {
+/** Only the zxid check compares a whole Stat, and only if the Stat has all its fields. */
+function statsLeftOut(operations: Operations, { zxidCheck }: Checks): Caveat[] {
   const hasOtherFields = (i: number): boolean => {
-    if (operations.stat[i]! >= 0) return replay === null;
+    if (operations.stat[i]! >= 0) return zxidCheck === null;
     return Object.keys(operations.partialStats.get(i) ?? {}).some((field) => field !== "version");
   };
-  const why = replay === null ? "no zxids" : "the Stats are incomplete";
+  const why = zxidCheck === null ? "no zxids" : "the Stats are incomplete";
   const leftOut = `the fields of Stats other than the version (${why})`;
 
   const isOfRead = (i: number): boolean => isRead(operations.op[i]!);
@@ -274,25 +274,25 @@ function statsLeftOut(operations: Operations, { replay }: Checks): Caveat[] {
 }
 
 /** The errors that count as "nothing has happened", although nobody has checked their reason. */
-function believedErrors({ operations }: History, { replay }: Checks): Caveat[] {
+function believedErrors({ operations }: History, { zxidCheck }: Checks): Caveat[] {
   const { outcome, err, op } = operations;
   const isBelieved = (i: number): boolean => {
     if (outcome[i] !== Outcome.fail || op[i]! >= Op.auth || PASSING_ERRORS.has(err[i]!))
       return false;
-    if (replay !== null && !replay.isPartial) return ERRORS_OF_SETTINGS.has(err[i]!);
+    if (zxidCheck !== null && !zxidCheck.isPartial) return ERRORS_OF_SETTINGS.has(err[i]!);
     return op[i] === Op.sync || !STATE_ERRORS.has(err[i]!);
   };
 
   const names = new Set(err.filter((_, i) => isBelieved(i)));
   if (names.size === 0) return [];
 
-  const why = replay === null ? "no zxids" : "no logs";
+  const why = zxidCheck === null ? "no zxids" : "no logs";
   const leftOut = `whether the errors ${[...names].join(", ")} were right (${why})`;
   return [{ concerns: ["C1 linearizable writes"], leftOut }];
 }
 
 /** Without logs, nobody knows when a lost write or an expiry should have triggered a watch. */
-function uncertainWatches({ operations }: History, { timeline }: ReplayVerdict): Caveat[] {
+function uncertainWatches({ operations }: History, { timeline }: ZxidCheckVerdict): Caveat[] {
   const { op, watch, path, extra } = operations;
   const count = countOf(operations, (i) => {
     const isRecursive = extra[i]!.watches === "persistentRecursive";

@@ -1,7 +1,7 @@
 /** Tells which violations are about txns that were lost together. */
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Violation } from "../findings/violation.ts";
-import { lowerBound, type MergedLog } from "../replay/logs/merged-log.ts";
+import { lowerBound, type MergedLog } from "../zxid-check/logs/merged-log.ts";
 
 /** These anomalies say no more than that the txn at their zxid is not in the merged log. */
 const OF_A_MISSING_TXN: readonly string[] = [

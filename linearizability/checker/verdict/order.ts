@@ -8,11 +8,11 @@
 import { bisectLeft, min, rollup, sort } from "d3-array";
 import type { History } from "../../history/history.ts";
 import { isOfSearch, type Property, type Violation } from "../findings/violation.ts";
-import type { MergedLog } from "../replay/logs/merged-log.ts";
+import type { MergedLog } from "../zxid-check/logs/merged-log.ts";
 import { holeAt } from "./lost-txns.ts";
 
 /** These rules object to a txn. Other clients may see its effect before its author is answered. */
-const RULES_OF_TXNS = ["1 logs", "3 uniqueness", "2 unknown writes", "4 replay"];
+const RULES_OF_TXNS = ["1 logs", "3 uniqueness", "2 unknown writes", "4 writes"];
 
 /** If several rules object at the same moment, the earliest in this list explains the most. */
 const RULE_ORDER: readonly string[] = [
@@ -30,7 +30,7 @@ const RULE_ORDER: readonly string[] = [
   "digests",
   "traces",
   "the run",
-  // Knows less than the replay, which has the zxids.
+  // Knows less than the zxid check, which has the zxids.
   "search",
 ];
 
@@ -104,7 +104,7 @@ function rankOf({ property, rule, anomaly }: Violation): number {
 
   // A lost rejection (an error txn that is in no log) changed nothing, so it ranks after lost
   // writes.
-  return RULE_ORDER.indexOf(anomaly === "lost rejection" ? "4 replay" : rule);
+  return RULE_ORDER.indexOf(anomaly === "lost rejection" ? "4 writes" : rule);
 }
 
 function lineOf({ line }: Violation): number {

@@ -136,7 +136,7 @@ export function labelledLine(label: string, text: string): string {
 type Check = readonly [name: string, what: string, ms: number | null];
 
 function checks(judgement: Judgement): Check[] {
-  const { figures, replay, search, logs, traces, took, manifest } = judgement;
+  const { figures, zxidCheck, search, logs, traces, took, manifest } = judgement;
   const lines: Check[] = [
     ...(manifest.servers.length > 0 || manifest.command !== ""
       ? [["system", manifest.system, null] as const]
@@ -145,13 +145,13 @@ function checks(judgement: Judgement): Check[] {
     ["history", describeFigures(figures), took.read],
   ];
 
-  if (replay !== null) {
+  if (zxidCheck !== null) {
     const source =
       logs === null ? "what clients saw" : `what clients saw and ${logs.length} server logs`;
     lines.push([
-      "replay",
-      `of ${source}, in zxid order: ${replay.violations.length === 0 ? "valid" : "see below"}`,
-      took.replay,
+      "zxids",
+      `of ${source}, in zxid order: ${zxidCheck.violations.length === 0 ? "valid" : "see below"}`,
+      took.zxidCheck,
     ]);
   }
 

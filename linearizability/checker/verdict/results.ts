@@ -19,11 +19,11 @@ import {
   type Unit,
 } from "../findings/promises.ts";
 import type { Property } from "../findings/violation.ts";
-import { isErrorOfAcl } from "../replay/answers/access.ts";
-import { Fate } from "../replay/timeline/timeline.ts";
 import { countsAsWork } from "../run/figures.ts";
 import { clientOf } from "../search/constraints.ts";
 import { createsEphemeral } from "../search/entries.ts";
+import { isErrorOfAcl } from "../zxid-check/answers/access.ts";
+import { Fate } from "../zxid-check/timeline/timeline.ts";
 
 /**
  * - holds: the rule was applied to everything that it speaks of, and nothing broke it.
@@ -77,16 +77,16 @@ export function guaranteesOf(
 
 /** @param count how many of the guarantee's units the run has */
 function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [Status, string] {
-  const { violations, doubts, caveats, verdict, replay, logs, traces } = judgement;
+  const { violations, doubts, caveats, verdict, zxidCheck, logs, traces } = judgement;
   const isConcerned = (properties: readonly Property[]): boolean =>
     properties.some((property) => guaranteeOf(property) === guarantee);
 
   const found = violations.filter(({ property }) => guaranteeOf(property) === guarantee);
   if (found.length > 0) {
-    // The replay lists only the first violations of each anomaly, but counts all.
+    // The zxid check lists only the first violations of each anomaly, but counts all.
     const anomalies = [...new Set(found.map(({ anomaly }) => anomaly))].map((anomaly) => {
       const listed = found.filter((violation) => violation.anomaly === anomaly).length;
-      return `${Math.max(listed, replay?.counts.get(anomaly) ?? 0)} × ${anomaly}`;
+      return `${Math.max(listed, zxidCheck?.counts.get(anomaly) ?? 0)} × ${anomaly}`;
     });
     return ["broken", `BROKEN: ${anomalies.join(", ")}`];
   }
@@ -99,9 +99,9 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
 
   const { needs, unit } = guarantee;
   const has = {
-    zxids: replay !== null,
-    logs: replay !== null && logs !== null,
-    settings: replay !== null && logs !== null && judgement.manifest.access !== undefined,
+    zxids: zxidCheck !== null,
+    logs: zxidCheck !== null && logs !== null,
+    settings: zxidCheck !== null && logs !== null && judgement.manifest.access !== undefined,
     traces: traces !== null && traces.result !== "not checked",
   };
   const doubt = doubts.find(({ concerns }) => concerns !== undefined && isConcerned(concerns));
@@ -119,7 +119,7 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
 
   if (doubt !== undefined) return ["partly checked", `partly checked: ${doubt.summary}`];
   if (verdict === "violation") {
-    // The replay goes on after a violation, but the search does not.
+    // The zxid check goes on after a violation, but the search does not.
     const isComplete = has.logs && needs !== "traces";
     return ["undecided", isComplete ? "nothing found" : "undecided, because of the violation"];
   }
@@ -169,7 +169,7 @@ export function describeLeftOut(judgement: Judgement): string | null {
   return parts.length === 0 ? null : `Not checked: ${parts.join("; ")}.`;
 }
 
-function countsOf({ history, replay, manifest, experience }: Judgement): Record<Unit, number> {
+function countsOf({ history, zxidCheck, manifest, experience }: Judgement): Record<Unit, number> {
   const { operations, events, digests } = history;
   const counts = countsAsWork(operations, experience);
   const answered = operations.op
@@ -180,14 +180,14 @@ function countsOf({ history, replay, manifest, experience }: Judgement): Record<
     .filter((_, i) => counts(i) && operations.outcome[i] === Outcome.ok);
 
   const wasExecuted = (i: number) =>
-    operations.outcome[i] === Outcome.ok || replay?.timeline.fate[i] === Fate.resolved;
+    operations.outcome[i] === Outcome.ok || zxidCheck?.timeline.fate[i] === Fate.resolved;
 
   return {
     operations: answered.length,
     writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
     reads: answered.filter(isRead).length,
     multis: answered.filter((op) => op === Op.multi || op === Op.keeperMulti).length,
-    syncs: syncsOf(history, counts, { hasZxids: replay !== null }),
+    syncs: syncsOf(history, counts, { hasZxids: zxidCheck !== null }),
     "watch events": events.length,
     "ephemeral nodes": range(operations.count).filter(
       (i) => wasExecuted(i) && createsEphemeral(operations, i),
@@ -196,7 +196,7 @@ function countsOf({ history, replay, manifest, experience }: Judgement): Record<
       (i) => counts(i) && operations.isAnswered(i) && isAboutAcl(operations, i),
     ).length,
     sessions: new Set(sessions).size,
-    transactions: replay?.log?.count ?? 0,
+    transactions: zxidCheck?.log?.count ?? 0,
     digests: digests.length,
     servers: manifest.servers.length,
   };

@@ -4,8 +4,11 @@
  */
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseSnapshot } from "../../../linearizability/checker/replay/logs/parse-snapshot.ts";
-import { entryAt, logOfFiles } from "../../../linearizability/checker/replay/logs/server-log.ts";
+import { parseSnapshot } from "../../../linearizability/checker/zxid-check/logs/parse-snapshot.ts";
+import {
+  entryAt,
+  logOfFiles,
+} from "../../../linearizability/checker/zxid-check/logs/server-log.ts";
 import { OperatingError } from "../../../src/common/errors.ts";
 import { parseSnapshotName } from "../../../src/server/persistence/file-names.ts";
 import { Database } from "../../../src/server/tree/database.ts";

@@ -8,6 +8,8 @@
  */
 
 import { configOf } from "../../../harness/in-memory/scenario-ensemble.ts";
+import { REFINEMENT } from "../../../linearizability/refinement/actor.ts";
+import { Refinement } from "../../../linearizability/refinement/refinement.ts";
 import type { CommittedTxn } from "../../../spec/invariants/service.invariants.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { epochOf, formatZxid, type Zxid } from "../../../spec/vocabulary.ts";
@@ -18,8 +20,6 @@ import { isServed } from "../../../src/server/requests/connection/connection-tab
 import type { Server } from "../../../src/server/server.ts";
 import { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../../src/testing/host/sim-server.ts";
-import { REFINEMENT } from "../../refinement/actor.ts";
-import { Refinement } from "../../refinement/refinement.ts";
 import { leadAsApache, serveObserversAsApache } from "./apache.ts";
 import type { Habit } from "./client-wire.ts";
 import { CommitGhost, hasListedRole, leads } from "./commit-ghost.ts";

@@ -4,9 +4,10 @@
  * the start (stateless search with a bound on deviations, as in CHESS, Musuvathi and Qadeer, PLDI
  * 2007). A step adds the next fault at one of the points that follow the last one.
  */
+
+import { REFINEMENT } from "../../../linearizability/refinement/actor.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
-import { REFINEMENT } from "../../refinement/actor.ts";
 import { FAULT_KINDS, type Fault } from "./faults.ts";
 import {
   CALM,

@@ -6,6 +6,21 @@
  * advances it through the same mapping as in the simulator. So every path within the bounds is
  * checked. As in the proof, `s` is a server, `l` a leader and `e` an epoch.
  */
+
+import { EMPTY, Histories } from "../../../linearizability/refinement/abstract-state/histories.ts";
+import {
+  interpret,
+  isIn,
+  PHASE_NAMES,
+} from "../../../linearizability/refinement/abstract-state/interpretation.ts";
+import {
+  type Cell,
+  type Interpretation,
+  State,
+} from "../../../linearizability/refinement/abstract-state/state.ts";
+import { declarationsIn } from "../../../linearizability/refinement/abstract-state/terms.ts";
+import { Actor } from "../../../linearizability/refinement/actor.ts";
+import { ZabMapping } from "../../../linearizability/refinement/zab-mapping.ts";
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import type { PeerContext } from "../../../spec/peer/setup.ts";
@@ -16,12 +31,6 @@ import { isQuorum } from "../../../spec/quorum.ts";
 import { NO_EPOCH, type ServerId } from "../../../spec/vocabulary.ts";
 import { InternPool } from "../../model-checker/intern-pool.ts";
 import { PairMemo } from "../../model-checker/local-machine.ts";
-import { EMPTY, Histories } from "../../proof/histories.ts";
-import { interpret, isIn, PHASE_NAMES } from "../../proof/interpretation.ts";
-import { type Cell, type Interpretation, State } from "../../proof/state.ts";
-import { declarationsIn } from "../../proof/terms.ts";
-import { Actor } from "../../refinement/actor.ts";
-import { ZabMapping } from "../../refinement/zab-mapping.ts";
 import type { ServerOutput } from "./server/outputs.ts";
 import type { ServerMachine } from "./server/server-machine.ts";
 import type { ServerEvent, ServerState } from "./server/server-state.ts";

@@ -5,6 +5,7 @@
 
 import { coverageOf } from "../../../harness/chart-coverage.ts";
 import { counted } from "../../../linearizability/checker/findings/describe.ts";
+import { REFINEMENT } from "../../../linearizability/refinement/actor.ts";
 import {
   ZAB_GOALS,
   ZAB_INVARIANTS,
@@ -17,7 +18,6 @@ import {
   type Model,
   type Words,
 } from "../../model-checker/model.ts";
-import { REFINEMENT } from "../../refinement/actor.ts";
 import { type ZabProperties, ZabState } from "./abstract.ts";
 import { AbstractSteps } from "./abstract-steps.ts";
 import { Ensemble } from "./ensemble.ts";

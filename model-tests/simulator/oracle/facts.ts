@@ -6,6 +6,7 @@
 
 import type { Expectation } from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
+import type { Refinement } from "../../../linearizability/refinement/refinement.ts";
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
   formatSessionId,
@@ -17,7 +18,6 @@ import { opName } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
-import type { Refinement } from "../../refinement/refinement.ts";
 import { formatValue } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
 import type { SignOfLife, SignsOfLife } from "./signs-of-life.ts";

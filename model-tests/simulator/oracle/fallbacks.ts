@@ -3,10 +3,11 @@
  * A server that sends its whole tree, or that drops a link and synchronizes again, ends up with the
  * right data. So a bug that causes this would break no other rule, and only cost time.
  */
+
+import { before } from "../../../linearizability/refinement/intercept.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import type { LogReadingEnd } from "../../../src/server/persistence/storage-facts.ts";
 import type { Server } from "../../../src/server/server.ts";
-import { before } from "../../refinement/intercept.ts";
 import { type Facts, hex } from "./facts.ts";
 import type { Files } from "./files.ts";
 import type { Ledger } from "./ledger.ts";

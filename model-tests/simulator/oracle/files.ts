@@ -10,7 +10,8 @@ import {
   entryAt,
   logOfFiles,
   type ServerLog,
-} from "../../../linearizability/checker/replay/logs/server-log.ts";
+} from "../../../linearizability/checker/zxid-check/logs/server-log.ts";
+import { before } from "../../../linearizability/refinement/intercept.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
 import { storageConfig } from "../../../src/server/config/storage-config.ts";
@@ -20,7 +21,6 @@ import type { Server } from "../../../src/server/server.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-disk.ts";
 import type { Random } from "../../../src/testing/random.ts";
-import { before } from "../../refinement/intercept.ts";
 import { type Facts, hex } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
 import { difference } from "./messages.ts";

@@ -15,8 +15,8 @@ import {
   textOf,
 } from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
-import { listsOwned } from "../../../linearizability/checker/replay/answers/lists.ts";
-import { writeOf } from "../../../linearizability/checker/replay/requests/model-writes.ts";
+import { listsOwned } from "../../../linearizability/checker/zxid-check/answers/lists.ts";
+import { writeOf } from "../../../linearizability/checker/zxid-check/requests/model-writes.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";

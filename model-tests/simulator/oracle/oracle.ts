@@ -11,6 +11,9 @@
  * quiet for so long that no server can still be reacting to a fault.
  */
 
+import { REFINEMENT } from "../../../linearizability/refinement/actor.ts";
+import { before } from "../../../linearizability/refinement/intercept.ts";
+import { Refinement } from "../../../linearizability/refinement/refinement.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
 import { isQuorum } from "../../../spec/quorum.ts";
@@ -28,9 +31,6 @@ import { isServed } from "../../../src/server/requests/connection/connection-tab
 import type { Server } from "../../../src/server/server.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
-import { REFINEMENT } from "../../refinement/actor.ts";
-import { before } from "../../refinement/intercept.ts";
-import { Refinement } from "../../refinement/refinement.ts";
 import { formQuorum, type Groups } from "../groups.ts";
 import type { Tap } from "../simulated-routes.ts";
 import { Conversation } from "./conversation.ts";

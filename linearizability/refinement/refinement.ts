@@ -1,0 +1,178 @@
+/**
+ * Checks that production's servers on the simulated host follow spec/proof: each of their steps is
+ * a sequence of actions whose guards hold, or changes nothing (Abadi and Lamport, "The Existence of
+ * Refinement Mappings", 1991).
+ *
+ * One `Refinement` keeps the abstract state of the protocol beside one simulated run. It observes
+ * every server's disk itself, and every process through a `ProcessProbe`. docs/proof.md lists what
+ * the check leaves out.
+ */
+import { NO_EPOCH, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
+import type { Server } from "../../src/server/server.ts";
+import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
+import { EMPTY, Histories } from "./abstract-state/histories.ts";
+import { interpret } from "./abstract-state/interpretation.ts";
+import { State } from "./abstract-state/state.ts";
+import { Actor } from "./actor.ts";
+import { ChartClaims } from "./chart-claims.ts";
+import { Configurations } from "./configurations.ts";
+import { DurableFiles } from "./durable-files.ts";
+import { Sessions } from "./lease-mapping.ts";
+import { ProcessProbe } from "./process-probe.ts";
+import { TheoremWatch } from "./theorem-watch.ts";
+import { ZabMapping } from "./zab-mapping.ts";
+
+export interface RefinementOptions {
+  /** The ids of the voters at the start of the run. */
+  readonly voters: readonly number[];
+  nowMs(): number;
+  /** Called for the first wrong step. */
+  failed(detail: string): void;
+}
+
+/** What the check knows about one server. It outlives the server's processes. */
+interface Machine {
+  readonly actor: Actor;
+  readonly zab: ZabMapping;
+  readonly claims: ChartClaims;
+  readonly files: DurableFiles;
+  /** Whether its disk may change in any way, until it next votes or follows. */
+  isExempt: boolean;
+}
+
+export class Refinement {
+  readonly #options: RefinementOptions;
+  readonly #ids: number[] = [];
+  readonly #machines = new Map<number, Machine>();
+  readonly #histories = new Histories();
+  readonly #sessions = new Sessions();
+  readonly #latest = { establishedEpoch: 0 };
+  readonly #configurations: Configurations;
+  readonly #state: State;
+  readonly #theorems: TheoremWatch;
+  #isStopped = false;
+
+  constructor(options: RefinementOptions) {
+    const { timeoutsMs, expiries } = this.#sessions;
+    const configurations = new Configurations({ voters: options.voters as ServerId[] });
+    const epochs: number[] = [];
+    this.#options = options;
+    this.#configurations = configurations;
+
+    this.#state = new State(
+      interpret({
+        servers: this.#ids,
+        histories: this.#histories,
+        isReconfig: (history) => configurations.isReconfig(history),
+        isQuorumOf: (reconfig, set) => configurations.isQuorumOf(reconfig, set),
+        isQuorum: (set) => configurations.isQuorumOfAny(set),
+        showConfig: (reconfig) => configurations.show(reconfig),
+        timeoutsMs,
+        expiries,
+        domains: { Epoch: epochs },
+      }),
+    );
+    this.#theorems = new TheoremWatch(this.#state, epochs);
+  }
+
+  /** To be called for each new process, before it reads its disk. */
+  watch(server: Server, disk: FakeDisk): void {
+    if (this.#isStopped) return;
+
+    const id = server.config.serverId;
+    const machine = this.#machines.get(id) ?? this.#add(id, disk);
+
+    // The probe attaches itself to the server.
+    new ProcessProbe({
+      ...machine,
+      server,
+      theorems: this.#theorems,
+      nowMs: this.#options.nowMs,
+      histories: this.#histories,
+      configurations: this.#configurations,
+      sessions: this.#sessions,
+      latest: this.#latest,
+      // An observer has no vote, may keep no log, and may get its history from a follower.
+      entered: (state) => {
+        machine.isExempt =
+          state === "observing" ||
+          (state === "looking" && server.member.peer.context.kind === "observer");
+      },
+    });
+  }
+
+  /**
+   * Accepts the files of a stopped server as they are now. To be called after they were changed in
+   * a way that the server need not notice.
+   */
+  acceptFiles(id: number): void {
+    const machine = this.#machines.get(id);
+    if (machine === undefined || this.#isStopped) return;
+
+    machine.isExempt = true;
+    machine.files.readAnew({ withEpochs: true });
+    machine.zab.assumeDisk(machine.files);
+  }
+
+  /**
+   * Stops checking leases. To be called if clocks drift by more than the proof allows, or a leader
+   * is Apache's.
+   */
+  stopLeases(): void {
+    this.#sessions.stop();
+  }
+
+  /**
+   * A client asks for its session with this timeout. A server passes that on even if it turns the
+   * client away. The proof does not cover a shorter timeout, so the session is then left out.
+   */
+  timeoutAsked(id: SessionId, timeoutMs: number): void {
+    const { numbers, timeoutsMs, shortestAskedMs } = this.#sessions;
+    shortestAskedMs.set(id, Math.min(timeoutMs, shortestAskedMs.get(id) ?? Infinity));
+    if (timeoutMs < (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) numbers.delete(id);
+  }
+
+  /** Nothing is checked from now on. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** Begins to observe a server that is new to the run. */
+  #add(id: number, disk: FakeDisk): Machine {
+    const claims = new ChartClaims((text) => {
+      if (!this.#isStopped) this.#options.failed(`s${id}, ${text}`);
+      this.stop();
+    });
+    const actor = new Actor(id, this.#state, claims);
+    const zab = new ZabMapping(actor, this.#histories);
+    const files = new DurableFiles(disk, this.#histories, (zxid) => zab.historyAt(zxid));
+    const machine: Machine = { actor, zab, claims, files, isExempt: false };
+    this.#ids.push(id);
+    this.#machines.set(id, machine);
+
+    // An ensemble may be set up with a snapshot.
+    files.readAnew({ withEpochs: true });
+    zab.assumeDisk(files);
+    if (files.history !== EMPTY) zab.assumeCommitted(files.history);
+
+    disk.changed = (area, name) => {
+      if (this.#isStopped) return;
+
+      const cause = files.read(area, name);
+
+      // Once the server has given up its history, its files count with their damage.
+      const revokesVote = name === "currentEpoch" && files.currentEpoch === NO_EPOCH;
+      if (revokesVote && (machine.isExempt || zab.revokesVote())) {
+        files.readAnew({ withEpochs: false });
+      }
+
+      if (machine.isExempt) {
+        zab.assumeDisk(files);
+      } else {
+        zab.diskChanged(files, cause);
+      }
+    };
+
+    return machine;
+  }
+}
