@@ -4,7 +4,7 @@
  */
 import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { stripVTControlCharacters } from "node:util";
 import { transformSync } from "rolldown/utils";
@@ -15,8 +15,11 @@ import { compiledFileOf, inCheckout } from "./checkout.ts";
 export class CheckoutCopy {
   readonly directory = mkdtempSync(join(tmpdir(), "zoetrope-copy-"));
 
+  readonly #hasSourceMaps: boolean;
+
   /** Copies these files and folders. The copy is removed when the process exits. */
-  constructor(paths: readonly string[]) {
+  constructor(paths: readonly string[], { hasSourceMaps = false } = {}) {
+    this.#hasSourceMaps = hasSourceMaps;
     process.once("exit", () => rmSync(this.directory, { recursive: true, force: true }));
 
     symlinkSync(inCheckout("node_modules"), join(this.directory, "node_modules"));
@@ -28,8 +31,13 @@ export class CheckoutCopy {
    * @throws UsageError if the syntax is wrong
    */
   replace(file: string, source: string): void {
-    this.write(compiledFileOf(file), compile(file, source));
+    const compiled = compiledFileOf(file);
+    const { code, map } = compile(file, source, { sourcemap: this.#hasSourceMaps });
     this.write(file, source);
+    this.write(compiled, map ? `${code}\n//# sourceMappingURL=${basename(compiled)}.map\n` : code);
+
+    const sources = [relative(dirname(compiled), file)];
+    if (map) this.write(`${compiled}.map`, JSON.stringify({ ...map, sources }));
   }
 
   /** Undoes `replace`. */
@@ -50,7 +58,7 @@ export class CheckoutCopy {
   }
 
   #copy(path: string): void {
-    const filter = (file: string) => !file.endsWith(".map");
+    const filter = (file: string) => this.#hasSourceMaps || !file.endsWith(".map");
     cpSync(inCheckout(path), join(this.directory, path), { recursive: true, filter });
   }
 }
@@ -59,12 +67,17 @@ export class CheckoutCopy {
  * Compiles one file to JavaScript, without checking its types.
  * @throws UsageError if the syntax is wrong
  */
-export function compile(file: string, source: string): string {
-  const { code, errors } = transformSync(file, source, {
+export function compile(
+  file: string,
+  source: string,
+  { sourcemap = false } = {},
+): { code: string; map: object | undefined } {
+  const { code, map, errors } = transformSync(file, source, {
+    sourcemap,
     tsconfig: false,
     typescript: { rewriteImportExtensions: true, onlyRemoveTypeImports: true },
   });
-  if (errors.length === 0) return code;
+  if (errors.length === 0) return { code, map };
 
   const reason = stripVTControlCharacters(errors[0]!.message);
   throw new UsageError(`The changed ${file} is not valid TypeScript: ${reason}`);

@@ -21,11 +21,12 @@ import { checkHistory } from "./checker/check-history.ts";
 import { checkRun, type Judgement } from "./checker/check-run.ts";
 import { assertRobustVerdict } from "./checker/self-test/incomplete-records.ts";
 import { logOf } from "./checker/self-test/txns.ts";
-import { requestOf, writeOf } from "./checker/zxid-check/requests/model-writes.ts";
+import { requestOf } from "./checker/zxid-check/requests/model-writes.ts";
 import { Fate } from "./checker/zxid-check/timeline/timeline.ts";
 import { run } from "./faults/run.ts";
 import { planRun, type RunPlan } from "./faults/tiers.ts";
 import { HISTORY_FILE, type Line } from "./history/format.ts";
+import { writeOf } from "./history/logged-writes.ts";
 import { openRun, serverPath } from "./history/run-folder.ts";
 
 const MAIN = inCheckout("build/linearizability/main.js");
@@ -107,7 +108,7 @@ function lastWrite(lines: readonly Line[]) {
 }
 
 function judge(path: string, box?: "black"): Judgement {
-  return checkRun(openRun(path), { traces: false, ...(box === undefined ? {} : { box }) });
+  return checkRun(openRun(path), box === undefined ? {} : { box });
 }
 
 function found({ violations }: Judgement): string[] {
@@ -144,11 +145,11 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("a run of real processes, its leader killed", () => {
-  test("is valid, with logs and without, and its traces follow the charts", () => {
+  test("is valid, with logs and without, and its steps follow the proof", () => {
     const { status, stdout } = command(original);
     expect(stdout).toContain("verdict: valid");
     expect(stdout).toMatch(/zxids .*: valid.*\n +search .*: valid/);
-    expect(stdout).toMatch(/traces +accepted/);
+    expect(stdout).toMatch(/proved protocol +[\d,]+ steps +(holds|partly checked)/);
     expect(status).toBe(0);
     const blind = judge(original, "black");
     expect(blind.verdict).toBe("valid");
@@ -236,7 +237,7 @@ describe("a run of real processes, its leader killed", () => {
       writeFileSync(join(serverPath(path, server), "snapshot.0"), "");
     }
 
-    const { status, stdout } = command("--no-traces", path);
+    const { status, stdout } = command("--no-steps", path);
     expect(stdout).toContain("VIOLATION durability: lost write");
     expect(status).toBe(1);
   });
@@ -307,7 +308,7 @@ describe("a run of real processes, its leader killed", () => {
   test("is not sufficient evidence if its history was truncated or the leader was not affected", () => {
     const path = copy("cut-off");
     writeLines(path, linesIn(path).slice(0, -1));
-    const { status, stdout } = command("--no-traces", path);
+    const { status, stdout } = command("--no-steps", path);
     expect(stdout).toContain("verdict: unknown, cut off");
     expect(status).toBe(2);
 

@@ -18,7 +18,6 @@ import { parseEdn } from "./checker/foreign/edn.ts";
 import { isScalar, type Scalar } from "./checker/foreign/events.ts";
 import { formatOf, type ModelName } from "./checker/foreign/read-events.ts";
 import { resultOfProgram } from "./checker/run/experience.ts";
-import { traceFilesOf } from "./checker/run/other-evidence.ts";
 import { measureSpeed } from "./checker/speed.ts";
 import {
   findingLinesOf,
@@ -28,10 +27,12 @@ import {
   programResultOf,
 } from "./checker/verdict/print.ts";
 import { describeVerdict } from "./checker/verdict/results.ts";
+import { withSteps } from "./checker/with-steps.ts";
 import { HistoryError } from "./history/history-error.ts";
 import { newestRuns, openRun, reportPath, runsUnder } from "./history/run-folder.ts";
 import { type ForeignReport, writeForeignReport } from "./report/foreign/index.ts";
 import { type Report, writeReport } from "./report/index.ts";
+import { checkStepsOf } from "./steps/launch.ts";
 import { checkTraceFiles, printTraceRules } from "./traces/check-files.ts";
 
 /** Progress is printed only after this time, so that small histories are judged without noise. */
@@ -40,7 +41,9 @@ const FAULTS_PROGRAM = fileURLToPath(new URL("./faults/main.js", import.meta.url
 
 const command = commandLine(
   "npm run check:linearizability --",
-  `Checks that the responses that clients got during npm run faults satisfy ZooKeeper's guarantees.
+  `Checks that the responses that clients got during npm run faults satisfy ZooKeeper's guarantees,
+  and that each step of a Zoetrope server is one that the proved protocol allows.
+
   Without arguments, it checks the runs of the latest npm run faults. If there is no run yet, it
   starts a short one first. To see what a violation looks like, use npm run demo:violation.
 
@@ -59,7 +62,7 @@ const command = commandLine(
     "--no-zxids",
     "check only the values, for servers whose zxids do not follow ZooKeeper's rules",
   )
-  .option("--no-traces", "do not check the servers' traces")
+  .option("--no-steps", "do not check the servers' recorded steps against the proved protocol")
   .option(
     "--speed",
     "measure the checker's own speed: a million operations for the zxid check, 50,000 " +
@@ -160,7 +163,7 @@ function parseInitialValue(text: string): readonly [Scalar] {
 /** Judges one run, prints the result, and writes its report. */
 async function judgeRun(
   path: string,
-  { blackBox, traces, zxids }: Options,
+  { blackBox, steps, zxids }: Options,
   printLast: (line: string) => void,
 ): Promise<Outcome> {
   print(path);
@@ -168,18 +171,19 @@ async function judgeRun(
     const run = openRun(path);
     if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
 
-    const judgement = checkRun(run, {
-      traces,
+    // The steps are checked in another process, while this one checks the history.
+    const stepCheck = steps && !blackBox ? checkStepsOf(run) : null;
+    const ofHistory = checkRun(run, {
       zxids,
       progress: progressPrinter(),
       ...(blackBox || !zxids ? { box: "black" } : {}),
     });
+    const judgement = withSteps(ofHistory, await stepCheck);
 
     print(headOf(judgement).join("\n"));
 
     const reportFolder = run.folder === null ? `${path}.report` : reportPath(run.folder);
-    const traceFiles = run.folder === null || !traces ? [] : traceFilesOf(run.folder, run.manifest);
-    const { page, narrative } = await tryWriteReport(judgement, reportFolder, traceFiles);
+    const { page, narrative } = await tryWriteReport(judgement, reportFolder);
     for (const line of findingLinesOf(judgement, narrative)) print(line);
     for (const line of limitsOf(judgement)) print(line);
 

@@ -18,6 +18,7 @@ import { ProcessDisks } from "./disk/process-disks.ts";
 import { Ensemble } from "./ensemble.ts";
 import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
+import { RecordedStates } from "./recorded-states.ts";
 import { digestsOf, lastZxidOf, Roles } from "./roles.ts";
 import { ServerProcess } from "./server-process.ts";
 import { SUPER_HEADERS } from "./super-user.ts";
@@ -30,7 +31,6 @@ import {
   type Role,
   type Testbed,
 } from "./testbed.ts";
-import { followStates } from "./trace-tail.ts";
 import { until } from "./until.ts";
 import { type Settings, serverLine, zooCfg } from "./zoo-cfg.ts";
 
@@ -79,8 +79,6 @@ const SETTINGS = [
   "zoetrope.scrubInterval=0",
 ];
 
-const TRACE_FILE = "trace.jsonl";
-
 /** The folder of a server in which each of its processes leaves a recording. */
 export const RECORDINGS = "recordings";
 
@@ -95,6 +93,9 @@ export class Cluster extends Ensemble implements Testbed {
   readonly #options: ClusterOptions;
   readonly #roles: Roles<ServerProcess>;
   readonly #crashes = new Crashes();
+  readonly #states = this.servers.map(
+    ({ directory }) => new RecordedStates(join(directory, RECORDINGS)),
+  );
   #closed = false;
 
   /** A clock that stops while a server, or this process with its clients, waits for a processor. */
@@ -184,8 +185,8 @@ export class Cluster extends Ensemble implements Testbed {
   }
 
   watchStates(listener: (server: Machine, state: string) => void): () => void {
-    const ends = this.servers.map((server) =>
-      followStates(join(server.directory, TRACE_FILE), (state) => listener(server, state)),
+    const ends = this.servers.map((server, at) =>
+      this.#states[at]!.follow((state) => listener(server, state)),
     );
     return () => {
       for (const end of ends) end();
@@ -340,12 +341,9 @@ function configOf(
 
   return zooCfg(join(directory, "data"), own.client, [
     ...SETTINGS,
-    // The steps of the charts for trace validation, and the inputs for npm run replay.
+    // The checker and npm run replay run the servers again on their recorded inputs.
     ...(systemAt(own, options).kind === "zoetrope"
-      ? [
-          `zoetrope.traceFile=${join(directory, TRACE_FILE)}`,
-          `zoetrope.recordingDir=${join(directory, RECORDINGS)}`,
-        ]
+      ? [`zoetrope.recordingDir=${join(directory, RECORDINGS)}`]
       : []),
     ...Object.entries(options.settings).map(([key, value]) => `${key}=${value}`),
     `admin.serverPort=${own.admin}`,

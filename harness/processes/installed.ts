@@ -38,17 +38,17 @@ export const apacheTlsClassPath: string | null = (() => {
     : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
 })();
 
-/** Where the scripts in .ci put their downloads. */
-const DOWNLOADS = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zoetrope");
+/** Where the scripts in .ci put their downloads, and fault runs the builds of their servers. */
+export const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zoetrope");
 
 /** The folder with ClickHouse's engine for Python, which `.ci/fetch-clickhouse` makes, or null. */
-export const clickHouseHome: string | null = existsSync(join(DOWNLOADS, "clickhouse", "release"))
-  ? join(DOWNLOADS, "clickhouse")
+export const clickHouseHome: string | null = existsSync(join(CACHE, "clickhouse", "release"))
+  ? join(CACHE, "clickhouse")
   : null;
 
 /** Class path of the newest Apache ZooKeeper 3.9, which `.ci/fetch-apache` downloads, or null. */
 export const referenceClassPath: string | null = (() => {
-  const home = join(DOWNLOADS, "apache-3.9");
+  const home = join(CACHE, "apache-3.9");
   return existsSync(join(home, "artifacts")) && run("java", ["-version"])
     ? join(home, "lib", "*")
     : null;

@@ -207,8 +207,8 @@ export interface Testbed {
 
   /**
    * Calls the listener soon after each step in which a server's peer chart changes its state, such
-   * as to "following.synchronization.…". Returns a function that ends this. Only if servers write
-   * traces.
+   * as to "following.synchronization.…". Returns a function that ends this. Only if the servers
+   * are recorded.
    */
   watchStates?(listener: (server: Machine, state: string) => void): () => void;
 

@@ -1,5 +1,5 @@
 /**
- * Judges a recorded run by its history, the txn logs on the servers' disks and the servers' traces,
+ * Judges a recorded run by its history and the txn logs on the servers' disks,
  * and checks whether the run is sufficient evidence. The result has violations (the servers did
  * something wrong) and doubts (reasons why the absence of violations proves nothing).
  *
@@ -10,6 +10,7 @@ import type { RunManifest } from "../history/format.ts";
 import type { History } from "../history/history.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { missingFiles, type RunFolder, serverPath } from "../history/run-folder.ts";
+import type { StepCheck } from "../steps/launch.ts";
 import { canUseLogs, checkHistory, type Result, resultOf, type Verdict } from "./check-history.ts";
 import { abbreviated } from "./findings/describe.ts";
 import { isDocumented } from "./findings/promises.ts";
@@ -17,8 +18,8 @@ import type { Doubt } from "./findings/violation.ts";
 import { isRecordBroken } from "./findings/violation.ts";
 import { divergencesIn } from "./run/divergence.ts";
 import { type Experience, experienceOf } from "./run/experience.ts";
-import { doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
-import { checkTracesOf, findingsOf, programOf, type TraceCheck } from "./run/other-evidence.ts";
+import { caveatsOf, doubtsOf, type Figures, figuresOf } from "./run/figures.ts";
+import { findingsOf, programOf } from "./run/other-evidence.ts";
 import { type Reach, reachOf } from "./run/reach.ts";
 import { earliestFirst } from "./verdict/order.ts";
 import { readServerLogs, type ServerLog } from "./zxid-check/logs/server-log.ts";
@@ -26,7 +27,7 @@ import { readServerLogs, type ServerLog } from "./zxid-check/logs/server-log.ts"
 /** 0 valid, 1 violation, 2 unknown, vacuous, or an error in the tools. */
 export const EXIT_CODES: Readonly<Record<Result, number>> = { valid: 0, violation: 1, unknown: 2 };
 
-/** The verdict on the history, plus what the traces, the figures and the run's own summary add. */
+/** The verdict on the history, plus what the steps, the figures and the run's own summary add. */
 export interface Judgement extends Verdict {
   readonly manifest: RunManifest;
   readonly history: History;
@@ -35,8 +36,8 @@ export interface Judgement extends Verdict {
   /** The servers' txn logs; null in black-box mode. */
   readonly logs: readonly ServerLog[] | null;
 
-  /** null if the traces were not checked. */
-  readonly traces: TraceCheck | null;
+  /** null until `withSteps` adds it (with-steps.ts). */
+  readonly steps: StepCheck | null;
 
   /** What the run has tried, and what never occurred in it. */
   readonly reach: Reach;
@@ -51,9 +52,6 @@ export interface Judgement extends Verdict {
 export interface RunOptions {
   /** Overrides the mode in the run's manifest. */
   readonly box?: RunManifest["box"];
-
-  /** false: the servers' traces are not checked. */
-  readonly traces?: boolean;
 
   /** false: the zxids in answers are ignored, and so are the logs. */
   readonly zxids?: boolean;
@@ -78,7 +76,7 @@ export function checkRecorded(
   options: RunOptions = {},
   startedMs = performance.now(),
 ): Judgement {
-  const { box = manifest.box, traces: withTraces = true, progress = () => {} } = options;
+  const { box = manifest.box, progress = () => {} } = options;
   const program = folder === null ? undefined : programOf(folder);
   let broken = findMissingEvidence(history, box === "white" ? folder : null, manifest);
   if (program?.problem) broken ??= { reason: "not recorded", summary: program.problem };
@@ -118,15 +116,11 @@ export function checkRecorded(
         });
 
   const figures = figuresOf(history, manifest, program);
-  const traces =
-    folder === null || !withTraces || broken !== null
-      ? null
-      : checkTracesOf(folder, manifest, history);
   const ofRun = folder === null ? NOT_CHECKED : findingsOf(folder);
   const timeline = checked.zxidCheck?.timeline ?? null;
   const diverged =
     folder === null || box === "black" ? [] : divergencesIn(folder, manifest, history, timeline);
-  const outsideHistory = [...diverged, ...(traces?.violations ?? []), ...ofRun.violations];
+  const outsideHistory = [...diverged, ...ofRun.violations];
 
   // A system that promises only what ZooKeeper documents does not fail for lacking Zoetrope's
   // stronger guarantees. Such violations are still listed, after the binding ones.
@@ -152,12 +146,13 @@ export function checkRecorded(
     verdict: checkersDisagree ? "unknown" : resultOf(binding, doubts),
     violations,
     doubts,
+    caveats: [...checked.caveats, ...caveatsOf(manifest)],
     manifest,
     history,
     figures,
     logs,
-    traces,
-    reach: reachOf(history.operations, traces),
+    steps: null,
+    reach: reachOf(history, manifest),
     took: { ...checked.took, read },
   };
 }

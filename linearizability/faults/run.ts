@@ -5,7 +5,7 @@
  */
 import { appendFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { fingerprintOf } from "../../harness/build-fingerprint.ts";
+import { keepBuild } from "../../harness/kept-builds.ts";
 import { Cluster, type ClusterOptions } from "../../harness/processes/cluster.ts";
 import { processesLack } from "../../harness/processes/disk/process-disks.ts";
 import { HOST } from "../../harness/processes/ports.ts";
@@ -18,7 +18,6 @@ import { Random } from "../../src/testing/random.ts";
 import { adapterLacks } from "../given-ensemble/adapter.ts";
 import { GivenEnsemble } from "../given-ensemble/given-ensemble.ts";
 import {
-  type Floors,
   HISTORY_FILE,
   HISTORY_VERSION,
   MANIFEST_FILE,
@@ -136,9 +135,13 @@ export async function run(options: RunOptions): Promise<RunResult> {
   );
   const settings: Settings = Object.assign(
     {},
+    plan.settings,
     plan.program && settingsFor(plan.program),
     ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
+
+  const drawn = Object.entries(plan.settings).map(([key, value]) => `${key}=${value}`);
+  if (drawn.length > 0) say(`the seed chooses these settings: ${drawn.join(", ")}`);
 
   const flush = (): void => {
     const lines = recorder.take().map((line) => `${JSON.stringify(line)}\n`);
@@ -214,7 +217,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
         const setup = { cluster, recorder, random, nemeses, program };
         const faults = injectFaults(options, setup, context);
         const floors = await floorsAfter(faults, cluster, options);
-        writeJsonFile(RunManifest, manifestFile, { ...planned, floors });
+        writeJsonFile(RunManifest, manifestFile, { ...planned, ...floors });
       },
     });
 
@@ -247,7 +250,7 @@ async function floorsAfter(
   faults: Promise<void>,
   cluster: Testbed,
   { plan, say }: RunOptions,
-): Promise<Floors> {
+): Promise<Pick<RunManifest, "floors" | "busyShare">> {
   const startMs = performance.now();
   const adjustedStartMs = cluster.timeoutClockMs();
 
@@ -257,14 +260,14 @@ async function floorsAfter(
 
   const cpuShare = (cluster.timeoutClockMs() - adjustedStartMs) / (performance.now() - startMs);
   const lowered = plan.program ? null : floorsOnBusyMachine(plan.floors, cpuShare);
-  if (lowered === null) return plan.floors;
+  if (lowered === null) return { floors: plan.floors };
 
   const percent = Math.round(100 - 100 * cpuShare);
   say(
     `the machine is busy: the run waited for a core for ${percent} % ` +
       "of its time, so it needs less throughput, and its recovery time is not checked",
   );
-  return lowered;
+  return { floors: lowered, busyShare: 1 - cpuShare };
 }
 
 /** Starts the servers of the plan, or attaches to those that run already. */
@@ -475,11 +478,13 @@ function manifest(
     batch,
     box: system.kind === "given" && system.dataDirs.length === 0 ? "black" : "white",
     system: system.kind === "given" ? (given?.name ?? "unknown") : system.name,
-    ...("build" in system && { build: fingerprintOf(system.build) }),
+    ...("build" in system && { build: keepBuild(system.build), buildFolder: system.build }),
     promises: system.kind === "zoetrope" ? "zoetrope" : "zookeeper",
     servers: Array.from({ length: plan.servers }, (_, index) => index + 1),
     workloads: workloads.map(({ name }) => name),
     nemeses: plan.nemeses,
+    knownNemeses: NEMESES.filter(({ needs }) => needs !== "clocks").map(({ name }) => name),
+    ...(settings["localSessionsEnabled"] === "true" && { localSessions: true }),
     tickTimeMs: TICK_MS,
     // The settings of a given ensemble are not known.
     ...(given && { localSessions: true, tickTimeMs: 2000 }),

@@ -6,7 +6,9 @@
 
 import { argsOf, quoted } from "../../harness/processes/shell.ts";
 import type { System } from "../../harness/processes/system.ts";
+import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { formatAddress } from "../../src/client/io.ts";
+import { Random } from "../../src/testing/random.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
@@ -25,6 +27,9 @@ export interface RunPlan {
   /** The program that is the load instead of workloads. */
   readonly program?: ProgramPlan | undefined;
   readonly nemeses: readonly string[];
+
+  /** Lines of zoo.cfg that the seed has chosen. */
+  readonly settings: Settings;
 
   /** Duration of the load phase. */
   readonly seconds: number;
@@ -49,7 +54,7 @@ export type Tier = "smoke" | "standard" | "nightly";
 export const TIERS: Readonly<Record<Tier, { readonly about: string }>> = {
   smoke: {
     about:
-      "one run of 100 seconds: 3 servers; generated requests of every kind; ten kinds of faults",
+      "one run of two minutes: 3 servers; generated requests of every kind; twelve kinds of faults",
   },
   standard: {
     about:
@@ -84,9 +89,8 @@ const ALL = [...new Set(GROUPS.slice(0, -1).flat())];
 /** The README's run. Each of its faults is just long enough for a silent leader to be replaced. */
 const SMOKE = {
   servers: 3,
-  seconds: 80,
+  seconds: 90,
   faultSeconds: 4,
-  workloads: ["generated"],
   nemeses: [
     "kill-leader",
     "pause-leader",
@@ -98,8 +102,15 @@ const SMOKE = {
     "kill-all",
     "rolling-restart",
     "in-synchronization",
+    "lost-proposals",
+    "slow-disk-majority",
   ],
 };
+
+/** The shares of the runs that have read-only mode, and local sessions. */
+const READ_ONLY_SHARE = 1 / 2;
+const LOCAL_SESSIONS_SHARE = 1 / 3;
+
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
 /** What a tier does not determine. */
@@ -133,7 +144,11 @@ export function tierPlans(tier: Tier, subject: Subject): readonly RunPlan[] {
           kind: subject.system.kind,
         });
       const nemeses = SMOKE.nemeses.filter((name) => !lacks(name));
-      return [planRun({ ...subject, ...SMOKE, nemeses })];
+      const hasReadOnly =
+        subject.system.kind === "zoetrope" &&
+        Random.of(subject.seed, "read-only mode").chance(READ_ONLY_SHARE);
+      const workloads = hasReadOnly ? ["generated", "read-only"] : ["generated"];
+      return [planRun({ ...subject, ...SMOKE, workloads, nemeses })];
     }
 
     case "standard":
@@ -202,12 +217,24 @@ export function planRun(asked: Asked): RunPlan {
 
   return {
     ...asked,
+    settings: drawSettings(asked),
     holdMs: holdMsOf(asked),
     restMs: REST_MS,
     healMs: nemesis.includes(loseAnswers.name) ? WATCHDOG_MS : HEAL_MS,
     floors: floorsOf(asked),
     command: `npm run faults -- ${quoted(...options, ...system.args)}`,
   };
+}
+
+/** The generated load suits local sessions, because only some of its sessions are upgraded. */
+function drawSettings({ seed, system, workloads }: Asked): Settings {
+  const hasLocalSessions =
+    system.kind === "zoetrope" &&
+    workloads.includes("generated") &&
+    Random.of(seed, "local sessions").chance(LOCAL_SESSIONS_SHARE);
+  return hasLocalSessions
+    ? { localSessionsEnabled: "true", localSessionsUpgradingEnabled: "true" }
+    : {};
 }
 
 /** Number of faults, each followed by a pause, that fit into a run. */

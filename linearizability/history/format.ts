@@ -13,8 +13,8 @@
  *       servers/<id>/log/version-2/       the logs, if dataLogDir is a separate directory
  *       servers/<id>/before-<n>/          copies from before the n-th loss of data: the files of a
  *                                         directory that was emptied, or the log that was damaged
- *       servers/<id>/server.log           the server's log; traces and other files may be beside it
- *       servers/<id>/recordings/          the inputs of each process, for npm run replay
+ *       servers/<id>/server.log           the server's log; other files may be beside it
+ *       servers/<id>/recordings/          the inputs of each process, from which it is replayed
  *       report/                           written by the checker
  *
  * The first line is a `header`, the last an `end`. Without the latter, the file was truncated and
@@ -101,8 +101,12 @@ export const RunManifest = S.Struct({
   box: S.Literal("white", "black"),
   system: S.String,
 
-  /** For servers of Zoetrope: a fingerprint of their code (harness/build-fingerprint.ts). */
+  /**
+   * For servers of Zoetrope: a fingerprint of their code (harness/kept-builds.ts), and the folder
+   * that it came from.
+   */
   build: S.optional(S.String),
+  buildFolder: S.optional(S.String),
 
   /**
    * "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope
@@ -131,6 +135,9 @@ export const RunManifest = S.Struct({
   /** Names of the workloads. The checker derives requirements from them. */
   workloads: Strings,
   nemeses: Strings,
+
+  /** The names of all nemeses that the run could have been given. */
+  knownNemeses: S.optional(Strings),
   tickTimeMs: Count,
 
   /** In bytes, if the run set it. */
@@ -151,6 +158,11 @@ export const RunManifest = S.Struct({
 
   /** What a run must reach to count as evidence. Omitted floors are not required. */
   floors: Floors,
+
+  /**
+   * Set if the floors were lowered, because the run waited for a core for this share of its time.
+   */
+  busyShare: S.optional(S.Number),
 });
 export type RunManifest = typeof RunManifest.Type;
 

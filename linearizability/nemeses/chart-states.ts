@@ -1,9 +1,10 @@
 /**
  * The nemesis whose faults are triggered by a chart state, and not by the clock. Discovery and
  * synchronization take only milliseconds, so a fault at a random time hardly ever meets them. It
- * needs real servers that write traces; the simulator aims its faults at states by itself.
+ * needs real servers that are recorded; the simulator aims its faults at states by itself.
  */
 import type { Heal, Machine } from "../../harness/processes/testbed.ts";
+import { keepAway, quorumLinksOf } from "./lost-proposals.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -15,7 +16,6 @@ const DELAY_MS = 5;
 
 /** A round ends after this time if too few states have been entered. */
 const ROUND_MS = 1500;
-const POLL_MS = 20;
 
 /** About so many of these states are entered when one learner joins a leader. */
 const STATES_OF_A_LEARNER = 8;
@@ -29,7 +29,8 @@ export const inChartState: Nemesis = {
 
   // This is the default. With the 20 of the nemesis "snapshots", nearly every join would be a SNAP.
   settings: { commitLogCount: "500" },
-  lacks: ({ kind }) => (kind === "zoetrope" ? null : "it needs the traces of Zoetrope's servers"),
+  lacks: ({ kind }) =>
+    kind === "zoetrope" ? null : "it needs the recordings of Zoetrope's servers",
   injectFault: (context, holdMs) => {
     const { cluster } = context;
     let heals: Heal[] = [];
@@ -56,7 +57,7 @@ async function interruptOneJoin(context: NemesisContext): Promise<void> {
   const joining = cutOff === leader && !staysAway ? 3 : 1;
 
   // A server that hears nothing for a moment lags behind the others, or has txns that they lack.
-  const links = linksOf(context, cutOff);
+  const links = quorumLinksOf(context, cutOff);
   const wires = links.flatMap(({ forth, back }) => [forth, back]);
   const heals = wires.map((wire) => wire.disturb({ hold: true }));
   await context.hold(random.int(0, 80));
@@ -74,26 +75,6 @@ async function interruptOneJoin(context: NemesisContext): Promise<void> {
   // The ensemble commits some writes before the next round.
   await context.cluster.leader(ROUND_MS).catch(() => {});
   await context.hold(random.int(100, 300));
-}
-
-/**
- * Lets the other servers elect a leader, and commit a few txns. Otherwise the old leader would win
- * again, since its log is the longest. So it comes back with txns that it must drop.
- */
-async function keepAway(context: NemesisContext, leader: Machine): Promise<void> {
-  const { cluster, random } = context;
-  const links = cluster.network.peerLinks.filter(({ from, to }) => [from, to].includes(leader.id));
-  const heals = links.map(({ forth }) => forth.disturb({ refuse: true }));
-  for (const link of links) link.reset();
-
-  const isReplaced = () =>
-    cluster.servers.some((other) => other !== leader && cluster.role(other) === "leading");
-  for (let waitedMs = 0; waitedMs < ROUND_MS && !isReplaced(); waitedMs += POLL_MS) {
-    await context.hold(POLL_MS);
-  }
-  await context.hold(random.int(0, 200));
-
-  for (const heal of heals) heal();
 }
 
 /**
@@ -123,7 +104,7 @@ async function strike(context: NemesisContext, server: Machine, state: string): 
 
   if (random.chance(0.5) || !victim.healthy || victim.heldDown) {
     context.point([victim.id], `the quorum connections of server ${victim.id} reset ${when}`);
-    for (const link of linksOf(context, victim)) link.reset();
+    for (const link of quorumLinksOf(context, victim)) link.reset();
     return;
   }
 
@@ -131,10 +112,4 @@ async function strike(context: NemesisContext, server: Machine, state: string): 
   victim.heldDown = true;
   await victim.kill();
   startAll([victim]);
-}
-
-function linksOf({ cluster }: NemesisContext, { id }: Machine) {
-  return cluster.network.peerLinks.filter(
-    ({ from, to, kind }) => kind === "quorum" && (from === id || to === id),
-  );
 }

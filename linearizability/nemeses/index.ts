@@ -8,6 +8,7 @@ import { DAMAGE_NEMESES } from "./damage.ts";
 import { DISK_NEMESES } from "./disks.ts";
 import { HISTORY_NEMESES } from "./histories.ts";
 import { LINK_NEMESES } from "./links.ts";
+import { lostProposals } from "./lost-proposals.ts";
 import { MEMBERSHIP_NEMESES } from "./membership.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { OPERATOR_NEMESES } from "./operator.ts";
@@ -29,10 +30,11 @@ export const SIMULATED_NEMESES: readonly Nemesis[] = [
   ...OPERATOR_NEMESES,
 ];
 
-/** The simulator reaches the moments of the last three by itself, with its own timing of faults. */
+/** The simulator reaches the moments of the last four by itself, with its own timing of faults. */
 export const NEMESES: readonly Nemesis[] = [
   ...SIMULATED_NEMESES,
   inChartState,
+  lostProposals,
   silentFollowers,
   deposedIdleLeader,
 ];

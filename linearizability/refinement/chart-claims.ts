@@ -25,7 +25,7 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
  * No chart need name these. A repair that an earlier process began can reach the disk at any time,
  * and the others depend on times alone.
  */
-const UNNAMED: readonly ActionName[] = ["giveUpFiles", "wait", "follow", "grantLease", "answer"];
+const UNNAMED: readonly ActionName[] = ["giveUpFiles", "follow", "grantLease", "answer"];
 
 /**
  * The transitions with claims that were taken in the current step of a chart. One set is enough for

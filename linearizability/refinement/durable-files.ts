@@ -1,5 +1,5 @@
 /**
- * Reads from the bytes of a simulated disk what its server has made durable: the two epochs and the
+ * Reads from the bytes of a disk what its server has made durable: the two epochs and the
  * history of txns. The refinement check takes its disk actions from changes of these values. The
  * files are read without recovery's code and without asking the server, so that a bug there cannot
  * hide itself.
@@ -12,10 +12,21 @@ import type { DiskArea } from "../../src/common/io/disk-io.ts";
 import { filesOf } from "../../src/server/persistence/epoch-files.ts";
 import { parseLogName, parseSnapshotName } from "../../src/server/persistence/file-names.ts";
 import { LOG_HEADER_BYTES, RecordScanner } from "../../src/server/persistence/log/log-format.ts";
-import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import type { PagedBytes } from "../../src/testing/host/paged-bytes.ts";
 import { EMPTY, type Histories } from "./abstract-state/histories.ts";
 import type { Cause, Durable } from "./zab-mapping.ts";
+
+/** The simulated disk of a server, or one that is rebuilt from its recording. */
+export interface ObservedDisk {
+  /** Is called when the server may have changed what is durable of a file. */
+  changed: ((area: DiskArea, name: string) => void) | null;
+
+  /** The keys are the names of the files. */
+  files(area: DiskArea): ReadonlyMap<string, unknown>;
+
+  /** null if there is no such file. */
+  durable(area: DiskArea, name: string): PagedBytes | null;
+}
 
 interface LogRecord {
   readonly zxid: Zxid;
@@ -31,7 +42,7 @@ export class DurableFiles implements Durable {
   /** The newest snapshot and all logged txns after it, as a number in `Histories`. */
   history = EMPTY;
 
-  readonly #disk: FakeDisk;
+  readonly #disk: ObservedDisk;
   readonly #histories: Histories;
   readonly #historyAt: (zxid: Zxid) => number;
 
@@ -45,7 +56,7 @@ export class DurableFiles implements Durable {
   readonly #logs = new Map<Zxid, LogRecord[]>();
 
   /** `historyAt` returns the history of a snapshot with this zxid. Its content is not read. */
-  constructor(disk: FakeDisk, histories: Histories, historyAt: (zxid: Zxid) => number) {
+  constructor(disk: ObservedDisk, histories: Histories, historyAt: (zxid: Zxid) => number) {
     this.#disk = disk;
     this.#histories = histories;
     this.#historyAt = historyAt;

@@ -12,17 +12,25 @@ import { isVoter } from "../../spec/quorum.ts";
 import { NO_ZXID, type Vote } from "../../spec/vocabulary.ts";
 import type { Actor } from "./actor.ts";
 import type { ChartClaims } from "./chart-claims.ts";
+import type { Uncovered } from "./uncovered.ts";
 import type { ZabMapping } from "./zab-mapping.ts";
 
 export class ElectionMapping {
   readonly #actor: Actor;
   readonly #zab: ZabMapping;
   readonly #claims: ChartClaims;
+  readonly #leaveOut: (what: Uncovered) => void;
 
   /** The last proposal for which the action `vote` was taken. */
   #proposal: Vote | null = null;
 
-  constructor(actor: Actor, zab: ZabMapping, claims: ChartClaims) {
+  constructor(
+    actor: Actor,
+    zab: ZabMapping,
+    claims: ChartClaims,
+    leaveOut: (what: Uncovered) => void,
+  ) {
+    this.#leaveOut = leaveOut;
     this.#actor = actor;
     this.#zab = zab;
     this.#claims = claims;
@@ -50,6 +58,7 @@ export class ElectionMapping {
     // The proof leaves out joining a leader that others have chosen, and a server without a vote.
     if (joins || proposal.zxid === NO_ZXID || !isVoter(quorum, s)) {
       this.#claims.waive("stand", "vote", "elect");
+      if (!to.startsWith("looking")) this.#leaveOut(joins ? "join" : "no vote");
       return;
     }
 
@@ -65,6 +74,7 @@ export class ElectionMapping {
     );
     if (countsDecidedServer) {
       this.#claims.waive("elect");
+      this.#leaveOut("join");
     } else {
       const q = actor.serversWhere((voter) => actor.is(voted, voter, r, l, d, h));
       actor.take("elect", { s, r, l, d, h, q });

@@ -7,14 +7,14 @@
  * The parameters are named as in the proof: s is a server, l a leader, e an epoch, x the number of
  * a session, t a time, and q a set of servers.
  */
-import { followedAt } from "../../spec/proof/lease.ts";
+import { followedAt, now, reportedAt } from "../../spec/proof/lease.ts";
 import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { compileTable } from "../../src/common/charts/compiled-table.ts";
 import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import type { Txn } from "../../src/common/protocol/txn.ts";
+import { MOVE_CXID, type Txn } from "../../src/common/protocol/txn.ts";
 import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -22,6 +22,7 @@ import type { SessionTracker } from "../../src/server/sessions/session-tracker.t
 import type { Actor } from "./actor.ts";
 import type { ChartClaims } from "./chart-claims.ts";
 import { before } from "./intercept.ts";
+import type { Uncovered } from "./uncovered.ts";
 
 const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).states;
 
@@ -30,11 +31,13 @@ const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).sta
  * change their timeouts.
  */
 export class Sessions {
-  /** The timeout of each session, by its number. */
+  /** The id and the timeout of each session, by its number. */
+  readonly ids: SessionId[] = [];
   readonly timeoutsMs: number[] = [];
 
   /** For each history whose last txn expires a session, the number of that session. */
   readonly expiries = new Map<number, number>();
+  readonly expiryHistories: number[] = [];
 
   /** The number of each session that is being checked. */
   readonly numbers = new Map<SessionId, number>();
@@ -62,7 +65,11 @@ export interface LeaseMappingOptions {
   readonly actor: Actor;
   readonly claims: ChartClaims;
   readonly sessions: Sessions;
+
+  /** The shared time at which the monotonic clock of the process was 0. */
+  readonly clockZeroMs: number;
   nowMs(): number;
+  leaveOut(what: Uncovered): void;
 }
 
 export class LeaseMapping {
@@ -70,6 +77,9 @@ export class LeaseMapping {
 
   /** The `fromMs` of each connection, as far as the abstract state has it. */
   readonly #leases = new WeakMap<ClientConnection, number>();
+
+  /** The connections of local sessions that have been counted as left out. */
+  readonly #local = new WeakSet<ClientConnection>();
 
   #tracker: SessionTracker | undefined;
 
@@ -156,23 +166,27 @@ export class LeaseMapping {
 
   /** Records a txn that creates or closes a session. To be called before the action `propose`. */
   proposes(history: number, { sessionId, cxid, body }: Txn): void {
-    const { sessions } = this.#options;
-    const { numbers, timeoutsMs, expiries, closed, isStopped } = sessions;
+    const { sessions, leaveOut } = this.#options;
+    const { ids, numbers, timeoutsMs, expiries, expiryHistories, closed, isStopped } = sessions;
+    if (cxid === MOVE_CXID) leaveOut("move");
 
     if (body.type === OpCode.createSession && !isStopped && !closed.has(sessionId)) {
       const isShortened = (sessions.shortestAskedMs.get(sessionId) ?? Infinity) < body.timeOut;
       if (!numbers.has(sessionId) && !isShortened) {
         numbers.set(sessionId, timeoutsMs.length);
+        ids.push(sessionId);
         timeoutsMs.push(body.timeOut);
       }
+      if (isShortened) leaveOut("changed timeout");
       this.#asLeader("track", numbers.get(sessionId));
     }
 
     if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
 
-    // A closeSession with cxid 0 does not come from the client: it is an expiry.
-    if (cxid === 0) {
+    // A closeSession with cxid 0 is an expiry, unless the client has sent one with that xid.
+    if (cxid === 0 && !closed.has(sessionId)) {
       expiries.set(history, numbers.get(sessionId)!);
+      expiryHistories.push(history);
     } else {
       numbers.delete(sessionId);
       closed.add(sessionId);
@@ -181,13 +195,15 @@ export class LeaseMapping {
 
   /** The server sends a PING or an ACK to the leader of epoch e, or is that leader. */
   follows(e: number): void {
-    const actor = this.#now();
+    const { actor } = this.#options;
+    this.#advanceTime(actor.get(followedAt, actor.id, e));
     actor.take("follow", { s: actor.id, e });
   }
 
   /** Takes the action `answer` for each owner of an ephemeral node to which these effects write. */
   wrote(effects: readonly Effect[]): void {
-    const { service, database } = this.#options.server;
+    const { actor, server } = this.#options;
+    const { service, database } = server;
     const sockets = effects.flatMap((effect) =>
       effect.type === "socket.write" ? [effect.socket] : [],
     );
@@ -197,7 +213,7 @@ export class LeaseMapping {
       const x = sockets.includes(connection.socket) ? this.#leased(connection) : undefined;
       if (x === undefined || !database.ownsEphemerals(connection.sessionId)) continue;
 
-      const actor = this.#now();
+      this.#advanceTime();
       actor.take("answer", { s: actor.id, x });
     }
   }
@@ -215,7 +231,12 @@ export class LeaseMapping {
       sessions.everGlobal.add(sessionId);
     }
     const mayBeLocal = server.config.localSessionsEnabled && !sessions.everGlobal.has(sessionId);
-    if (!isServed[state] || mayBeLocal || peer.matches("looking.readOnly")) return undefined;
+    if (!isServed[state] || peer.matches("looking.readOnly")) return undefined;
+    if (mayBeLocal) {
+      if (!this.#local.has(connection)) this.#options.leaveOut("local session");
+      this.#local.add(connection);
+      return undefined;
+    }
 
     const x = sessions.numbers.get(sessionId);
     if (x !== undefined && !this.#leases.has(connection)) this.#lease("grantLease", connection);
@@ -223,11 +244,12 @@ export class LeaseMapping {
   }
 
   #lease(action: "grantLease" | "renewLease", connection: ClientConnection): void {
-    const actor = this.#now();
+    const { actor, sessions, clockZeroMs } = this.#options;
     const e = this.#epoch;
-    const t = connection.lease.fromMs;
-    const x = this.#options.sessions.numbers.get(connection.sessionId)!;
-    this.#leases.set(connection, t);
+    const t = connection.lease.fromMs + clockZeroMs;
+    const x = sessions.numbers.get(connection.sessionId)!;
+    this.#leases.set(connection, connection.lease.fromMs);
+    this.#advanceTime();
 
     // A lease from time t rests on the servers that were still in the epoch at t or later.
     const q = actor.serversWhere((s) => actor.get(followedAt, s, e) >= t);
@@ -240,6 +262,7 @@ export class LeaseMapping {
 
     const { actor } = this.#options;
     this.follows(this.#epoch);
+    this.#advanceTime(action === "touch" ? actor.get(reportedAt, this.#epoch, x) : 0);
     actor.take(action, { l: actor.id, e: this.#epoch, x });
   }
 
@@ -247,14 +270,20 @@ export class LeaseMapping {
   #forgetNewTimeouts(): void {
     const { numbers, timeoutsMs } = this.#options.sessions;
     for (const { sessionId, timeoutMs } of this.#options.server.service.connections()) {
-      if (timeoutMs !== timeoutsMs[numbers.get(sessionId) ?? -1]) numbers.delete(sessionId);
+      const hasChanged = timeoutMs !== timeoutsMs[numbers.get(sessionId) ?? -1];
+      if (hasChanged && numbers.delete(sessionId)) this.#options.leaveOut("changed timeout");
     }
   }
 
-  /** Advances the abstract time to that of the run, and returns the actor. */
-  #now(): Actor {
+  /**
+   * Sets the abstract time to the one that the server has read for this step.
+   *
+   * A real step takes time, so the steps of two servers overlap, and a server does the work of a
+   * tick as of the time at which its timer fired. The abstract time therefore goes back a little
+   * now and then. `notBeforeMs` keeps an action from overwriting a later time with an earlier one.
+   */
+  #advanceTime(notBeforeMs = 0): void {
     const { actor, nowMs } = this.#options;
-    actor.take("wait", { t: nowMs() });
-    return actor;
+    actor.assume({ declaration: now.of }, [], Math.max(nowMs(), notBeforeMs));
   }
 }

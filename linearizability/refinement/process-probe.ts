@@ -61,7 +61,7 @@ export class ProcessProbe {
   /** The process must not have read its disk yet. */
   constructor(options: ProbeOptions) {
     const { server, actor, zab, claims } = options;
-    const election = new ElectionMapping(actor, zab, claims);
+    const election = new ElectionMapping(actor, zab, claims, options.leaveOut);
     this.#options = options;
     this.#leases = new LeaseMapping(options);
 

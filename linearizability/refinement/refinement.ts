@@ -1,31 +1,34 @@
 /**
- * Checks that production's servers on the simulated host follow spec/proof: each of their steps is
+ * Checks that production's servers follow spec/proof: each of their steps is
  * a sequence of actions whose guards hold, or changes nothing (Abadi and Lamport, "The Existence of
  * Refinement Mappings", 1991).
  *
- * One `Refinement` keeps the abstract state of the protocol beside one simulated run. It observes
- * every server's disk itself, and every process through a `ProcessProbe`. docs/proof.md lists what
- * the check leaves out.
+ * One `Refinement` keeps the abstract state of the protocol beside one simulated or replayed run.
+ * It observes every server's disk itself, and every process through a `ProcessProbe`. docs/proof.md
+ * lists what the check leaves out.
  */
-import { NO_EPOCH, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
+import { formatSessionId, NO_EPOCH, type ServerId, type SessionId } from "../../spec/vocabulary.ts";
 import type { Server } from "../../src/server/server.ts";
-import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { EMPTY, Histories } from "./abstract-state/histories.ts";
 import { interpret } from "./abstract-state/interpretation.ts";
 import { State } from "./abstract-state/state.ts";
 import { Actor } from "./actor.ts";
 import { ChartClaims } from "./chart-claims.ts";
 import { Configurations } from "./configurations.ts";
-import { DurableFiles } from "./durable-files.ts";
+import { DurableFiles, type ObservedDisk } from "./durable-files.ts";
 import { Sessions } from "./lease-mapping.ts";
 import { ProcessProbe } from "./process-probe.ts";
 import { TheoremWatch } from "./theorem-watch.ts";
+import type { Uncovered } from "./uncovered.ts";
 import { ZabMapping } from "./zab-mapping.ts";
 
 export interface RefinementOptions {
   /** The ids of the voters at the start of the run. */
   readonly voters: readonly number[];
+
+  /** The time of the running step, on a clock that all servers share. */
   nowMs(): number;
+
   /** Called for the first wrong step. */
   failed(detail: string): void;
 }
@@ -41,6 +44,9 @@ interface Machine {
 }
 
 export class Refinement {
+  /** How often something has happened that the proof does not cover. */
+  readonly leftOut = new Map<Uncovered, number>();
+
   readonly #options: RefinementOptions;
   readonly #ids: number[] = [];
   readonly #machines = new Map<number, Machine>();
@@ -53,7 +59,7 @@ export class Refinement {
   #isStopped = false;
 
   constructor(options: RefinementOptions) {
-    const { timeoutsMs, expiries } = this.#sessions;
+    const { ids, timeoutsMs, expiries, expiryHistories } = this.#sessions;
     const configurations = new Configurations({ voters: options.voters as ServerId[] });
     const epochs: number[] = [];
     this.#options = options;
@@ -69,14 +75,19 @@ export class Refinement {
         showConfig: (reconfig) => configurations.show(reconfig),
         timeoutsMs,
         expiries,
-        domains: { Epoch: epochs },
+        showSession: (x) => formatSessionId(ids[x]!),
+        // Of all histories, the guards quantify only over those that end in an expiry.
+        domains: { Epoch: epochs, History: expiryHistories },
       }),
     );
     this.#theorems = new TheoremWatch(this.#state, epochs);
   }
 
-  /** To be called for each new process, before it reads its disk. */
-  watch(server: Server, disk: FakeDisk): void {
+  /**
+   * To be called for each new process, before it reads its disk.
+   * @param clockZeroMs the shared time at which the monotonic clock of the process was 0
+   */
+  watch(server: Server, disk: ObservedDisk, clockZeroMs = 0): void {
     if (this.#isStopped) return;
 
     const id = server.config.serverId;
@@ -88,6 +99,8 @@ export class Refinement {
       server,
       theorems: this.#theorems,
       nowMs: this.#options.nowMs,
+      clockZeroMs,
+      leaveOut: this.#leaveOut,
       histories: this.#histories,
       configurations: this.#configurations,
       sessions: this.#sessions,
@@ -129,7 +142,15 @@ export class Refinement {
   timeoutAsked(id: SessionId, timeoutMs: number): void {
     const { numbers, timeoutsMs, shortestAskedMs } = this.#sessions;
     shortestAskedMs.set(id, Math.min(timeoutMs, shortestAskedMs.get(id) ?? Infinity));
-    if (timeoutMs < (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) numbers.delete(id);
+    if (timeoutMs >= (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) return;
+
+    numbers.delete(id);
+    this.#leaveOut("changed timeout");
+  }
+
+  /** A client has sent a closeSession with the xid 0, whose txn looks like an expiry. */
+  closeAsked(id: SessionId): void {
+    this.#sessions.closed.add(id);
   }
 
   /** Nothing is checked from now on. */
@@ -137,8 +158,12 @@ export class Refinement {
     this.#isStopped = true;
   }
 
+  readonly #leaveOut = (what: Uncovered): void => {
+    if (!this.#isStopped) this.leftOut.set(what, (this.leftOut.get(what) ?? 0) + 1);
+  };
+
   /** Begins to observe a server that is new to the run. */
-  #add(id: number, disk: FakeDisk): Machine {
+  #add(id: number, disk: ObservedDisk): Machine {
     const claims = new ChartClaims((text) => {
       if (!this.#isStopped) this.#options.failed(`s${id}, ${text}`);
       this.stop();
@@ -167,6 +192,7 @@ export class Refinement {
       }
 
       if (machine.isExempt) {
+        this.#leaveOut("disk of an observer");
         zab.assumeDisk(files);
       } else {
         zab.diskChanged(files, cause);

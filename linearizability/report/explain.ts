@@ -12,6 +12,7 @@ import { describeAlternatives, titleOf } from "../checker/findings/promises.ts";
 import { culpritOf, isOfSearch, type Violation } from "../checker/findings/violation.ts";
 import { checkBySearch } from "../checker/search/search.ts";
 import { foldViolations, type ViolationGroup } from "../checker/verdict/folding.ts";
+import { locateInCode } from "../checker/verdict/print.ts";
 import { type Connection, serverFolder, type WatchEvent } from "../history/format.ts";
 import { type History, hasAllWrites, type WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
@@ -30,7 +31,7 @@ const MAX_EXPLAINED = 4;
 const MAX_RECONNECTIONS = 3;
 
 const WITHOUT_OPERATIONS =
-  "No client saw this violation. It was found in the servers' logs, digests or traces, or " +
+  "No client saw this violation. It was found in the servers' logs or digests, or " +
   "in the way a server exited.";
 
 /** An operation in the order that a report shows. */
@@ -100,7 +101,7 @@ function explanationOf(judgement: Judgement, group: ViolationGroup): Explanation
 /** The times in µs of all that a report shows of a violation. That of the wrong thing is first. */
 function momentsOf(
   { operations, servers, connections }: History,
-  { ops, line, diverged, crashedServer }: Violation,
+  { ops, line, diverged, step, crashedServer }: Violation,
   minimal: Minimal,
   notes: readonly Note[],
 ): number[] {
@@ -108,7 +109,7 @@ function momentsOf(
   const marked = [...notes, ...connections].find((note) => note.line === line);
 
   return [
-    ...[diverged?.us, exit?.t, marked?.t].flatMap((us) => us ?? []),
+    ...[step?.us, diverged?.us, exit?.t, marked?.t].flatMap((us) => us ?? []),
     ...[...ops, ...minimal.ops].flatMap((i) => [endOf(operations, i), operations.invoked[i]!]),
     ...notes.map(({ t }) => t),
   ];
@@ -236,27 +237,34 @@ function narrativeOf(
     violation.summary,
     ...[describeAlternatives(violation) ?? []].flat(),
     ...differenceOf(violation),
+    ...locateInCode(violation),
     ...(more > 0
       ? [`These operations show the violation, together with ${more} more on the same znodes:`]
       : []),
     ...happened.map(({ text }) => text),
-    ...(happened.length === 0 && !violation.diverged ? [WITHOUT_OPERATIONS] : []),
+    ...(happened.length === 0 && !violation.diverged && !violation.step
+      ? [WITHOUT_OPERATIONS]
+      : []),
     ...[surroundings, effectOnClients(judgement, violation)].flatMap((line) => line ?? []),
     ...serverOf(judgement, violation),
   ];
 }
 
-/** For a server that has diverged: what a client saw of that. null for any other violation. */
+/**
+ * For a wrong step, or a server that has diverged: what a client saw of that. null for any other
+ * violation.
+ */
 export function effectOnClients(
   { violations, history }: Judgement,
-  { diverged }: Violation,
+  { diverged, step }: Violation,
 ): string | null {
-  if (diverged === undefined) return null;
+  const cause = step ?? diverged;
+  if (cause === undefined) return null;
 
   const seen = violations.find(({ ops }) => ops.length > 0);
   if (seen === undefined) return "No client got a wrong response from it in this run.";
 
-  const laterUs = endOf(history.operations, seen.ops[0]!) - diverged.us;
+  const laterUs = endOf(history.operations, seen.ops[0]!) - cause.us;
   const later = laterUs < 1e6 ? formatLatency(Math.max(0, laterUs)) : formatTime(laterUs);
   return `The first wrong response came ${later} later: ${seen.summary}`;
 }

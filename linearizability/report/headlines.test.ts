@@ -33,7 +33,7 @@ function judge(...corruptions: Pick<Corruption, "at" | "lines">[]) {
   for (const { at, lines: wrong } of corruptions.toReversed()) lines.splice(at, 1, ...wrong);
 
   // The count of lines at the end of the history may no longer be right.
-  return checkRecorded({ ...historyOf(lines as Line[]), ending: "whole" }, run, { traces: false });
+  return checkRecorded({ ...historyOf(lines as Line[]), ending: "whole" }, run);
 }
 
 test("the headline marks a corrupted answer or event, or shows it beside the marked one", () => {

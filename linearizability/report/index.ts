@@ -32,14 +32,9 @@ export interface Report {
 }
 
 /**
- * Writes the report to `folder`, which is created if necessary. With the files of the servers'
- * traces, violations link to the servers' charts.
+ * Writes the report to `folder`, which is created if necessary.
  */
-export async function writeReport(
-  judgement: Judgement,
-  folder: string,
-  traceFiles: readonly string[] = [],
-): Promise<Report> {
+export async function writeReport(judgement: Judgement, folder: string): Promise<Report> {
   const explanations = explain(judgement);
   const [explanation = null] = explanations;
   mkdirSync(folder, { recursive: true });
@@ -53,12 +48,12 @@ export async function writeReport(
     return writeSmallest(explained, join(folder, `smallest${suffix}.jsonl`));
   });
 
-  const replay = await writeReplay(judgement, traceFiles, folder);
-  const chartsOf: ChartsOf = (violation) =>
-    replay.isWritten ? replayLinkOf(judgement, violation) : null;
-
   const violations = explanations.map(({ violation }) => violation);
   const replayable = await prepareReplay(judgement, violations, folder);
+
+  const replay = await writeReplay(folder);
+  const chartsOf: ChartsOf = (violation) =>
+    replay.isWritten ? replayLinkOf(judgement, violation) : null;
 
   const page = join(folder, PAGE_FILE);
   const { pageOf } = await import("./page.tsx");

@@ -16,7 +16,13 @@ import {
 } from "../checker/findings/promises.ts";
 import { resultOfProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
-import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
+import { locateInCode } from "../checker/verdict/print.ts";
+import {
+  describeBusyMachine,
+  describeLeftOut,
+  describeServers,
+  guaranteesOf,
+} from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, effectOnClients, hex } from "./explain.ts";
@@ -115,8 +121,8 @@ function ReplaySection({ commandOf, transitions }: Replayable) {
       </p>
       {rows.length > 0 && [
         <p>
-          The servers took these transitions in the steps that handled the marked request. A step
-          can handle other requests too.
+          The servers took these transitions in the wrong step, or in the steps that handled the
+          marked request. A step can handle other requests too.
         </p>,
         <Table head={["server", "transition", "source"]} rows={rows} />,
       ]}
@@ -154,6 +160,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
     ];
     return (
       <Head verdict={verdict} title={`Violation of ${titleOf(violation)}`} lead={violation.summary}>
+        {violation.step && <pre>{locateInCode(violation).join("\n")}</pre>}
         <p>The guarantee: {guaranteeOf(violation.property).statement}</p>
         {remarks.map((remark) => remark !== null && <p>{remark}</p>)}
         <ChartsLink href={chartsOf(violation)} />
@@ -166,7 +173,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
       {program && <p>{program.text}</p>}
-      {leftOut !== null && <p>{leftOut}</p>}
+      {[describeBusyMachine(judgement), leftOut].map((text) => text !== null && <p>{text}</p>)}
     </Head>
   );
 }

@@ -1,36 +1,34 @@
 /**
  * Links a violation to the servers' statecharts at its moment. The page that shows them is the one
- * of `zoetrope explain --page`, which replays the traces of the run.
+ * of `zoetrope explain --page`, which is given the traces of the run's replayed servers.
  */
-import { rmSync } from "node:fs";
+import { existsSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import type { Violation } from "../checker/findings/violation.ts";
+import { TRACES_FOLDER } from "./replay-subjects.ts";
 
 const REPLAY_FILE = "charts.html";
 
 /** Returns the link from a violation to the servers' charts; null if there is none. */
 export type ChartsOf = (violation: Violation) => string | null;
 
-/** The page in the report's folder, or why there is none although the run has traces. */
+/** The page in the report's folder, or why there is none although the run has a violation. */
 interface Replay {
   readonly isWritten: boolean;
   readonly problem: string | null;
 }
 
-/** Writes the page if there are traces and a violation, and removes an earlier one otherwise. */
-export async function writeReplay(
-  { violations }: Judgement,
-  traceFiles: readonly string[],
-  folder: string,
-): Promise<Replay> {
+/** Writes the page if the replay has left traces in the folder, and removes an earlier one. */
+export async function writeReplay(folder: string): Promise<Replay> {
   const page = join(folder, REPLAY_FILE);
+  const traces = join(folder, TRACES_FOLDER);
   rmSync(page, { force: true });
-  if (violations.length === 0 || traceFiles.length === 0) {
-    return { isWritten: false, problem: null };
-  }
+  if (!existsSync(traces)) return { isWritten: false, problem: null };
+
+  const traceFiles = readdirSync(traces).map((name) => join(traces, name));
 
   // The command may have to build the page first, and says so on stderr.
   const args = ["explain", "--page", page, "--", ...traceFiles];
@@ -40,6 +38,7 @@ export async function writeReplay(
     stderr: "inherit",
     reject: false,
   });
+  rmSync(traces, { recursive: true });
 
   const problem = "The servers' charts cannot be shown, because zoetrope explain failed.";
   return { isWritten: !failed, problem: failed ? problem : null };
@@ -65,12 +64,13 @@ interface Moment {
 /** null if the record has no time for the violation. */
 function momentOf({ history, zxidCheck }: Judgement, violation: Violation): Moment | null {
   const { operations, connections, events, digests, servers, phases, startedAt } = history;
-  const { ops, line, zxid, crashedServer, diverged, rule } = violation;
+  const { ops, line, zxid, crashedServer, diverged, step, rule } = violation;
   if (startedAt === 0) return null;
 
   const at = (us: number, server = 0): Moment => ({ atMs: startedAt + us / 1000, server });
 
-  if (diverged !== undefined) return at(diverged.us, diverged.server);
+  const inServer = step ?? diverged;
+  if (inServer !== undefined) return at(inServer.us, inServer.server);
 
   const [culprit] = ops;
   if (culprit !== undefined) {

@@ -1,8 +1,9 @@
 /**
- * What the report tells `npm run replay` about its violations: which requests and txns to follow
- * through the servers. And what it gets back: the transitions that have handled the marked one.
+ * What the report tells `npm run replay` about its violations: which step to show, and which
+ * requests and txns to follow through the servers. And what it gets back: the transitions that have
+ * handled the marked one, and the servers' traces.
  */
-import { existsSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join, relative } from "node:path";
 import * as S from "effect/Schema";
 import { execaNode } from "execa";
@@ -12,10 +13,18 @@ import { writeJsonFile } from "../../src/cli/json-files.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeOp } from "../checker/findings/describe.ts";
 import { titleOf } from "../checker/findings/promises.ts";
-import { culpritOf, type Violation } from "../checker/findings/violation.ts";
+import { culpritOf, type Property, type Violation } from "../checker/findings/violation.ts";
+import { RULES_OF_TXNS } from "../checker/verdict/order.ts";
 import { isWrite } from "../history/operations.ts";
+import { WrongStep } from "../steps/result.ts";
 
 export const SUBJECTS_FILE = "replay.json";
+
+/** The folder of the report in which the replay leaves a trace of each server. */
+export const TRACES_FOLDER = "traces";
+
+/** These violations are about the txn that ends a session, and not about the request before it. */
+const ABOUT_AN_EXPIRY: readonly Property[] = ["S2 no early expiry", "P5 a lock has one holder"];
 
 /** More requests would bury the marked one. */
 const MAX_REQUESTS = 3;
@@ -33,8 +42,15 @@ const Subject = S.Struct({
   /** Whether an event is missing. The marked request then only shows that it is overdue. */
   lacksEvent: S.Boolean,
 
-  /** A txn that is none of those requests; -1 if there is none. */
+  /** A txn that is none of those requests, or is itself wrong; -1 if there is none. */
   zxid: S.Number,
+
+  /** Whether that txn is what is wrong. The step in which the leader made it is then marked. */
+  isTxnWrong: S.Boolean,
+
+  /** The step that breaks a guard or a rule, and the session that this is about. */
+  step: S.NullOr(WrongStep),
+  session: S.NullOr(S.String),
   crashedServer: S.NullOr(S.Number),
 });
 export type Subject = typeof Subject.Type;
@@ -54,7 +70,7 @@ export interface Replayable {
   /** The command that replays the violation with this index. */
   commandOf(at: number): string;
 
-  /** Those of the first violation; empty if this checkout's code is not the recorded one. */
+  /** Those of the first violation; empty if the run cannot be replayed. */
   readonly transitions: readonly TransitionLink[];
 }
 
@@ -66,6 +82,7 @@ export async function prepareReplay(
 ): Promise<Replayable | null> {
   const { history, manifest } = judgement;
   const run = join(folder, "..");
+  rmSync(join(folder, TRACES_FOLDER), { recursive: true, force: true });
   if (manifest.build === undefined || !existsSync(join(run, "servers"))) return null;
 
   writeJsonFile(Subjects, join(folder, SUBJECTS_FILE), {
@@ -103,13 +120,23 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
 
   const event = events.find(({ line }) => line === violation.line);
   const hasWrite = followed.some((op) => isWrite(operations.op[op]!));
+
+  const { rule, property, step = null } = violation;
+  const isAboutTxn = RULES_OF_TXNS.includes(rule) || ABOUT_AN_EXPIRY.includes(property);
+  const isTxnWrong = violation.zxid > 0 && (isAboutTxn || (ops.length === 0 && !event));
+  const zxid = step?.zxid ?? (hasWrite && !isTxnWrong ? -1 : violation.zxid);
+  const expired = ABOUT_AN_EXPIRY.includes(property) ? requests[0]?.session : undefined;
+
   return {
     title: titleOf(violation),
     summary: violation.summary,
     requests,
     event: event ? { session: event.session, path: event.path, zxid: event.zxid } : null,
     lacksEvent: violation.property === "W4 no lost event",
-    zxid: hasWrite ? -1 : violation.zxid,
+    zxid,
+    isTxnWrong,
+    step,
+    session: step?.session ?? expired ?? null,
     crashedServer: violation.crashedServer ?? null,
   };
 }

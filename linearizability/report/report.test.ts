@@ -68,8 +68,8 @@ async function report(
     figures: figuresOf(history, MANIFEST),
     experience: null,
     logs,
-    traces: null,
-    reach: reachOf(history.operations, null),
+    steps: null,
+    reach: reachOf(history, {}),
     took,
   };
 

@@ -23,7 +23,6 @@ import { DiskAnswers } from "./disk-answers.ts";
 import { LeaderLink, LearnerLink, type LinkOwner } from "./links.ts";
 import { LogPosition } from "./log-position.ts";
 import { type Refuse, TraceRefused } from "./violation.ts";
-import { ZabRules } from "./zab-rules.ts";
 
 type LineOf<K extends TraceLine[1]> = Extract<TraceLine, readonly [number, K, ...unknown[]]>;
 
@@ -43,7 +42,6 @@ export class Life implements LinkOwner {
   quorum: QuorumConfig;
   readonly disk: LogPosition;
   readonly crossServer: CrossServerCheck;
-  readonly zab: ZabRules;
   readonly #header: TraceHeader;
   readonly #answers: DiskAnswers;
   readonly #coverage: ReplayCoverage;
@@ -92,7 +90,6 @@ export class Life implements LinkOwner {
     this.#coverage = coverage;
     this.crossServer = crossServer;
     this.disk = new LogPosition(header, this.refuse);
-    this.zab = new ZabRules(this.self, this.disk, this.refuse);
     this.#answers = new DiskAnswers(header, this.refuse);
     crossServer.traced(this.self);
   }
@@ -445,8 +442,6 @@ export class Life implements LinkOwner {
 
   #effect(name: string, chart: ChartReplay, effect: AskedEffect): void {
     switch (effect.type) {
-      case "election.start":
-        return this.zab.votes(effect["currentEpoch"] as number, effect["zxid"] as Zxid);
       case "leader.connect":
         this.#leader = new LeaderLink(effect["leader"] as ServerId, this);
         return;
@@ -613,8 +608,6 @@ export class Life implements LinkOwner {
         "a state in which transactions are applied",
       );
     }
-
-    if (!isLearner) this.zab.commits(zxid, this.quorum);
   }
 
   /** A fact of the storage needs its answer from the disk, and is the cause of a chart's event. */
@@ -635,7 +628,6 @@ export class Life implements LinkOwner {
       case "EPOCH_WRITTEN":
         this.#checkAsked(factOf("disk EPOCH_WRITTEN", line[3], line[4]));
         this.#answers.named(`snap/${line[3]}`);
-        this.zab.epochs[line[3]] = line[4];
         this.#causes.happened(
           factOf(
             line[3] === "acceptedEpoch" ? "ACCEPTED_EPOCH_WRITTEN" : "CURRENT_EPOCH_WRITTEN",
@@ -648,7 +640,6 @@ export class Life implements LinkOwner {
         const [, , , lastZxid, currentEpoch, acceptedEpoch] = line;
         this.#checkAsked(factOf("disk RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
         this.disk.replaced(lastZxid as Zxid);
-        Object.assign(this.zab.epochs, { currentEpoch, acceptedEpoch });
         this.#causes.happened(factOf("RECOVERED", lastZxid, currentEpoch, acceptedEpoch));
         this.#causes.happened(factOf("LOG_TRUNCATED", lastZxid, currentEpoch));
         return;

@@ -7,7 +7,6 @@ import type { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.
 import type { peerMachine } from "../../spec/peer/peer.machine.ts";
 import {
   counterOf,
-  epochOf,
   formatZxid,
   makeZxid,
   NO_ZXID,
@@ -17,7 +16,6 @@ import {
 import type { CrossServerCheck } from "./between-servers.ts";
 import type { AskedEffect, ChartReplay } from "./chart-replay.ts";
 import type { Refuse } from "./violation.ts";
-import type { ZabRules } from "./zab-rules.ts";
 
 /** What a link needs to know of the server that it belongs to. */
 export interface LinkOwner {
@@ -25,7 +23,6 @@ export interface LinkOwner {
   readonly crossServer: CrossServerCheck;
   readonly peer: ChartReplay<typeof peerMachine>;
   readonly disk: { readonly durable: Zxid };
-  readonly zab: ZabRules;
   readonly file: string;
   readonly line: number;
   readonly refuse: Refuse;
@@ -82,8 +79,6 @@ export class LeaderLink extends Link {
   leader: ServerId;
   /** The last zxid that the leader has proposed on this link. */
   proposed: Zxid = NO_ZXID;
-  /** The epoch of the leader's LEADERINFO. */
-  #epoch = -1;
 
   constructor(leader: ServerId, server: LinkOwner) {
     super(server);
@@ -94,28 +89,23 @@ export class LeaderLink extends Link {
     const { crossServer, self, file, line } = this.server;
     crossServer.received(this.leader, self, packet, zxid, file, line);
     if (packet === "PROPOSAL" || packet === "INFORM") this.proposed = zxid;
-    if (packet === "LEADERINFO") this.#epoch = epochOf(zxid);
   }
 
   sent(packet: string, zxid: Zxid): void {
-    const { crossServer, self, peer, zab, refuse } = this.server;
+    const { crossServer, self, peer, refuse } = this.server;
     crossServer.sent(self, this.leader, packet, zxid);
 
     switch (packet) {
       case "FOLLOWERINFO":
       case "OBSERVERINFO":
-        return this.mustBeAsked(packet, zxid);
-
       case "ACKEPOCH":
-        this.mustBeAsked(packet, zxid);
-        return zab.promises(this.#epoch);
+        return this.mustBeAsked(packet, zxid);
 
       case "ACK":
         if (counterOf(zxid) !== 0) return this.#ack(zxid);
 
         // Txns count from 1, so this zxid acknowledges NEWLEADER, and later UPTODATE.
-        this.mustBeAsked(packet, zxid);
-        return zab.acceptsHistory(zxid);
+        return this.mustBeAsked(packet, zxid);
 
       default:
         // Requests, syncs, revalidations and pings are only allowed in the broadcast phase.
@@ -177,7 +167,6 @@ export class LearnerLink extends Link {
     if (packet !== "ACK") return;
 
     if (zxid > this.acked) this.acked = zxid;
-    if (this.sid !== null) this.server.zab.acked(this.sid, zxid);
   }
 
   sent(packet: string, zxid: Zxid): void {

@@ -92,13 +92,6 @@ const TAMPERINGS: readonly Tampering[] = [
     },
   ],
   [
-    "a commit for which the leader has no ack",
-    "quorum",
-    ({ leader, zxid }) => {
-      leader.removeAll(packet("in", "ACK", zxid));
-    },
-  ],
-  [
     "an epoch file is never written",
     "caused",
     ({ follower }) => {
@@ -295,12 +288,7 @@ describe("changed traces are refused", () => {
   });
 
   test("every rule has detected at least one change", () => {
-    // Only a wrong chart can break "says-what-it-has", so zab-rules.test.ts tests that rule.
-    const caught = new Set<string>([
-      "numbered",
-      "says-what-it-has",
-      ...TAMPERINGS.map(([, rule]) => rule),
-    ]);
+    const caught = new Set<string>(["numbered", ...TAMPERINGS.map(([, rule]) => rule)]);
     expect(Object.keys(RULES).filter((rule) => !caught.has(rule))).toEqual([]);
   });
 });

@@ -2,8 +2,7 @@
 
 /**
  * The rules that a trace can violate, one sentence each, as printed in the report. They say that a
- * server has followed its charts, and the last two that it has kept the main rules of Zab. All of
- * Zab is checked in simulated runs, by linearizability/refinement.
+ * server has followed its charts. Whether the charts follow Zab is checked in ../refinement.
  */
 export const RULES = {
   readable: "each line must have the format of a trace",
@@ -18,8 +17,6 @@ export const RULES = {
     "the packets that end a phase must be sent when a chart requests them, and only then",
   "disk-answered": "a write must be reported as durable only after the disk has completed it",
   sent: "a packet that one server has received must have been sent by the other",
-  "says-what-it-has": "a server must vote and promise only with what is on its disk",
-  quorum: "a leader must commit a transaction only after a quorum has logged it",
 } as const;
 
 export type Rule = keyof typeof RULES;

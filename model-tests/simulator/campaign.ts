@@ -4,10 +4,13 @@
  */
 import { Worker } from "node:worker_threads";
 import { REQUEST_NAMES } from "../../harness/wire/messages.ts";
+import {
+  TOLERATED_ERRORS,
+  toleratedErrorName,
+} from "../../linearizability/server-rules/tolerated-errors.ts";
 import { messageOf } from "../../src/common/errors.ts";
 import { STATES } from "./coverage.ts";
 import { RULES } from "./oracle/rules.ts";
-import { TOLERATED_ERRORS, toleratedErrorName } from "./oracle/tolerated-errors.ts";
 import { answerOf } from "./run-limit.ts";
 import { OPERATION_NAMES, type Schedule } from "./schedule.ts";
 import type { Outcome } from "./simulate.ts";

@@ -578,7 +578,7 @@ class Simulation {
   #checkTraces(): void {
     const { violation } = checkTraces(this.#options.traces!.sources());
     if (violation !== null) {
-      this.#cluster.oracle.verdict.fail("T1 traces follow the charts", formatViolation(violation));
+      this.#cluster.oracle.verdict.fail("traces follow the charts", formatViolation(violation));
     }
   }
 

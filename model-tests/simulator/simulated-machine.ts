@@ -25,9 +25,11 @@ import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Oracle } from "./oracle/oracle.ts";
-import { SPOILED_PATH } from "./oracle/replicas.ts";
 import type { SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
+
+/** The node that the operation "wrong tree" changes. The clients of such a run leave it alone. */
+const SPOILED_PATH = "/zookeeper";
 
 /** A server that is asked to stop is killed after this time. */
 const GRACE_MS = 5000;

@@ -50,7 +50,7 @@ await runTool(command, async (name, { out, run: program }) => {
   console.log(`The planted bug, in a copy of ${bug.file}: ${bug.how}\n`);
   const run = await record(bug, out, program);
 
-  console.log("\nThe checker knows nothing about the bug. It now checks what the clients saw.\n");
+  console.log("\nThe checker knows nothing about the bug. It now checks the recorded run.\n");
   const options = { stdio: "inherit", reject: false } as const;
   const { exitCode } = await execaNode(CHECKER, [run, `--under=${out}`], options);
   if (exitCode === VIOLATION) return 0;
@@ -70,7 +70,7 @@ async function record(
   process.once("exit", () => rmSync(staging, { recursive: true, force: true }));
 
   // The run's own exit code does not say what the history shows.
-  const copy = new MutantCheckout();
+  const copy = new MutantCheckout({ hasSourceMaps: true });
   const withProgram = [
     ...faultRunOf(bug).filter((arg) => !/^--(workload|load)=/.test(arg)),
     `--run=${program}`,

@@ -36,8 +36,8 @@ export function validateMutant(mutant: SourceMutant): void {
 
 export class MutantCheckout extends CheckoutCopy {
   /** With `withGit`, the copy is a repository whose only commit has no mutant. */
-  constructor({ withGit = false } = {}) {
-    super(COPIED);
+  constructor({ withGit = false, hasSourceMaps = false } = {}) {
+    super(COPIED, { hasSourceMaps });
 
     // `bin/zoetrope` must run the compiled modules, in which mutants are planted. The bundle has no
     // mutants, so it is removed: nothing can then run it unnoticed.

@@ -3,26 +3,38 @@ import { existsSync } from "node:fs";
 import { open as openInspector } from "node:inspector";
 import { join } from "node:path";
 import { least, sum } from "d3-array";
+import { execaNode } from "execa";
 import { fingerprintOf } from "../../harness/build-fingerprint.ts";
 import { inCheckout } from "../../harness/checkout.ts";
-import { newestRuns, openRun, reportPath } from "../../linearizability/history/run-folder.ts";
+import { toolsWithBuild } from "../../harness/kept-builds.ts";
+import {
+  newestRuns,
+  openRun,
+  type RunFolder,
+  reportPath,
+} from "../../linearizability/history/run-folder.ts";
 import {
   SUBJECTS_FILE,
   type Subject,
   Subjects,
+  TRACES_FOLDER,
 } from "../../linearizability/report/replay-subjects.ts";
+import { processesOf, type RecordedProcess } from "../../linearizability/steps/recordings.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { Follower, type Told } from "./follower.ts";
-import { processesOf, type RecordedProcess } from "./recordings.ts";
 import { type Divergence, describeDivergence, replay } from "./replay.ts";
-import { linksOf, markedStep, nameOfStep, storyOf } from "./story.ts";
+import { linksOf, markedStep, nameOfStep, type StoryOptions, storyOf } from "./story.ts";
+import { Traces } from "./traces.ts";
 
 interface Options {
   readonly violation: number;
   readonly inspect?: true;
   readonly step?: string;
+  readonly transitions?: true;
+  readonly code?: "checkout" | "recorded";
   readonly forReport?: true;
+  readonly hasRecordedCode?: true;
 }
 
 type Step = Pick<Told, "process" | "step">;
@@ -50,15 +62,25 @@ async function replayRun(path: string, options: Options): Promise<number> {
   const run = openRun(path);
   const processes = processesOf(run);
   const report = reportPath(run.folder!);
-  const isChanged = run.manifest.build !== fingerprintOf(inCheckout("build"));
+
+  const { build, buildFolder = inCheckout("build") } = run.manifest;
+  const isChanged = !options.hasRecordedCode && build !== fingerprintOf(inCheckout("build"));
+  const isOwnRun = buildFolder === inCheckout("build") && !options.forReport;
+  const { code = isOwnRun ? "checkout" : "recorded" } = options;
+  if (isChanged && code === "recorded") return replayWithRecordedCode(run, options);
+
   if (options.step !== undefined) return inspect(stepNamed(options.step, processes), isChanged);
 
   const { subject, startedAt } = subjectIn(report, options.violation);
   warn(`Replaying the ${processes.length} processes of ${path}.`);
+  const traces = new Traces();
   const results = processes.map((recorded, at) => {
     if (process.stderr.isTTY) process.stderr.write(`process ${at + 1} of ${processes.length}\r`);
     const follower = subject && new Follower(subject, recorded);
-    const watching = follower && { watch: follower.watch };
+    const watching = {
+      ...(follower && { watch: follower.watch }),
+      ...(options.forReport && { traced: traces.writerOf(recorded.server) }),
+    };
     return { ...replay(recorded, { isChanged, cutOff: warn, ...watching }), told: follower?.told };
   });
 
@@ -68,7 +90,8 @@ async function replayRun(path: string, options: Options): Promise<number> {
   const first = least(divergences, ({ recorded }) => recorded.atMs);
 
   if (options.forReport) {
-    say(JSON.stringify(first === undefined ? await linksOf(told, report) : []));
+    traces.writeTo(join(report, TRACES_FOLDER));
+    say(JSON.stringify(first === undefined ? await linksOf(subject!, told, report) : []));
     return 0;
   }
 
@@ -90,7 +113,7 @@ async function replayRun(path: string, options: Options): Promise<number> {
     );
   }
 
-  if (subject) printStory(subject, told, culprit, originMs);
+  if (subject) printStory(subject, told, { originMs, hasTransitions: !!options.transitions });
   if (startedAt === undefined)
     say("To follow a violation, run npm run check:linearizability first.");
   if (!options.inspect) return 0;
@@ -98,6 +121,35 @@ async function replayRun(path: string, options: Options): Promise<number> {
   const step = culprit ?? told[0];
   if (step === undefined) throw new UsageError("No step is marked. Name one with --step.");
   return inspect(step, isChanged);
+}
+
+/** Runs this command again, in a process that has the modules of the run's own servers. */
+async function replayWithRecordedCode(run: RunFolder, options: Options): Promise<number> {
+  using modules = toolsWithBuild(run.manifest.build ?? "");
+  if (modules === null) {
+    throw new UsageError(
+      "The build that made this run is not on this machine. Replay the run where it was made, " +
+        "or add --code checkout to run this checkout's code on its inputs.",
+    );
+  }
+
+  const { violation, step, inspect, transitions, forReport } = options;
+  const flags = { "--inspect": inspect, "--transitions": transitions, "--for-report": forReport };
+  const args = [
+    "--has-recorded-code",
+    `--violation=${violation}`,
+    ...(step === undefined ? [] : [`--step=${step}`]),
+    ...Object.entries(flags).flatMap(([flag, isSet]) => (isSet ? flag : [])),
+  ];
+
+  if (!forReport) warn("The servers run the code that made this run, and not this checkout's.");
+  const program = join(modules.folder, "scripts/replay/main.js");
+  const { exitCode = 2 } = await execaNode(program, [...args, "--", run.folder!], {
+    stdio: "inherit",
+    reject: false,
+    ipc: false,
+  });
+  return exitCode;
 }
 
 /** Without a report, both results are undefined. */
@@ -112,40 +164,45 @@ function subjectIn(report: string, violation: number) {
   return { startedAt, subject: violations[violation - 1] };
 }
 
-function printStory(
-  subject: Subject,
-  told: readonly Told[],
-  culprit: Told | undefined,
-  originMs: number,
-): void {
+function printStory(subject: Subject, told: readonly Told[], options: StoryOptions): void {
   if (told.length === 0) {
     say("This violation names no request or transaction that a recorded step handled.");
     return;
   }
 
+  const marked = markedStep(subject, told);
   say(
     "Steps are named SERVER.PROCESS.NUMBER. The last step of a turn sends the effects of all.",
     "A step can handle several requests, so an input or a transition may belong to another one.",
-    ...storyOf(subject, told, originMs),
+    ...storyOf(subject, told, options),
     "",
-  );
-
-  if (culprit === undefined) {
-    say("No step is marked, because the violation is not a single response, event or crash.");
-  } else if (culprit.culprit === undefined) {
-    say(`Step ${nameOfStep(culprit)} (✗) applied the change whose event is missing.`);
-  } else {
-    say(
-      `Step ${nameOfStep(culprit)} (✗) produced what the checker rejects.`,
-      ...culprit.culprit.map((line) => `  ${line}`),
-    );
-  }
-
-  say(
-    "The cause may be in an earlier step, such as the one where the leader made the transaction.",
-    `--inspect stops a debugger before step ${nameOfStep(culprit ?? told[0]!)}. ` +
+    ...describeMark(subject, marked),
+    `--inspect stops a debugger before step ${nameOfStep(marked ?? told[0]!)}. ` +
       "For another one, add --step NAME.",
   );
+}
+
+function describeMark({ step, isTxnWrong }: Subject, marked: Told | undefined): string[] {
+  if (marked === undefined) {
+    return ["No step is marked, because the violation is not a single response, event or crash."];
+  }
+
+  const name = `Step ${nameOfStep(marked)} (✗)`;
+  const stack = marked.culprit?.map((line) => `  ${line}`);
+  if (stack === undefined) return [`${name} applied the change whose event is missing.`];
+
+  if (step !== null) {
+    const { guard, rule } = step;
+    const broken = guard ? `a guard of ${guard.action} (${guard.place})` : `the rule ${rule}`;
+    return [`${name} breaks ${broken}.`, ...stack];
+  }
+  if (isTxnWrong) return [`${name} made the transaction that the checker rejects.`, ...stack];
+
+  return [
+    `${name} produced what the checker rejects.`,
+    ...stack,
+    "The cause may be in an earlier step, such as the one where the leader made the transaction.",
+  ];
 }
 
 function printDivergence(

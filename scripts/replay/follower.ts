@@ -1,19 +1,21 @@
 /** Picks out the steps of one process that concern a violation, while that process is replayed. */
 import type { Subject } from "../../linearizability/report/replay-subjects.ts";
+import { captureStack, serverFramesOf } from "../../linearizability/steps/call-stack.ts";
+import type { RecordedProcess } from "../../linearizability/steps/recordings.ts";
+import { collectTransitions, type Taken } from "../../linearizability/steps/transitions.ts";
 import { type Deed, Narrator } from "../../model-tests/simulator/changes/narration.ts";
 import { actionsOf } from "../../model-tests/simulator/changes/turns.ts";
 import { epochOf, formatSessionId, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import type { RecordedInput, RecordedTurn } from "../../src/host/recording/format.ts";
+import { LeaderBroadcast } from "../../src/server/replication/leader/leader-broadcast.ts";
 import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
 import { Requests } from "../../src/server/requests/requests.ts";
-import type { RecordedProcess } from "./recordings.ts";
 import { causeOf, type RunStep } from "./replay.ts";
-import { collectTransitions, type Taken } from "./transitions.ts";
 
-/** One of the subject's requests, or its event or txn. */
-export type Topic = Subject["requests"][number] | "other";
+/** One of the subject's requests, its session, its wrong step, or its event or txn. */
+export type Topic = Subject["requests"][number] | "session" | "step" | "other";
 
 /** A step that concerns the violation. The effects of a turn belong to its last step. */
 export interface Told {
@@ -25,7 +27,10 @@ export interface Told {
   readonly effects: readonly Deed[];
   readonly taken: Taken[];
 
-  /** Set if the step produces what is wrong: a response, with its call stack; an event; a crash. */
+  /**
+   * Set if the step produces what is wrong: a forbidden action, a txn or a response, with its call
+   * stack; an event; a crash.
+   */
   culprit?: readonly string[];
 }
 
@@ -40,6 +45,9 @@ interface Content {
   readonly txns?: readonly Txn[];
 }
 
+/** Of an input that concerns nothing in particular, so many messages are shown. */
+const MAX_OTHER_DEEDS = 3;
+
 const PEER_AT_END = /(socket \d+|\d+\.\d+\.\d+\.\d+)$/;
 
 /** Is told of each response at the moment when the server produces it. */
@@ -49,6 +57,15 @@ const { replied } = Requests.prototype;
 Requests.prototype.replied = function (...args) {
   onReply?.(args[0], args[2]);
   replied.apply(this, args);
+};
+
+/** Is told of each txn at the moment when a leader proposes it. */
+let onProposal: ((zxid: Zxid) => void) | null = null;
+
+const { propose } = LeaderBroadcast.prototype;
+LeaderBroadcast.prototype.propose = function (...args) {
+  onProposal?.(args[0].zxid);
+  return propose.apply(this, args);
 };
 
 export class Follower {
@@ -103,6 +120,13 @@ export class Follower {
       last.culprit = turn.error.split("\n").map((line) => line.trim());
     }
 
+    const { step: wrong } = this.#subject;
+    const wrongStep = steps.find(({ step }) => `${this.#process.name}.${step}` === wrong?.name);
+    if (wrongStep !== undefined) {
+      wrongStep.topics.add("step");
+      wrongStep.culprit = wrong!.stack;
+    }
+
     const isRelevant = steps.some(({ topics }) => topics.size > 0);
     if (!isRelevant && !wasWaiting) return null;
 
@@ -118,19 +142,26 @@ export class Follower {
   };
 
   #run(step: Told, run: () => void): void {
-    const marked = this.#subject.requests.find(({ isMarked }) => isMarked);
+    const { requests, isTxnWrong, zxid } = this.#subject;
+    const marked = requests.find(({ isMarked }) => isMarked);
 
     onReply = ({ sessionId, socket }, xid) => {
       // A response that overtakes that to the marked request is what is wrong with it.
       const overtakes = socket === this.#waiting && xid > marked!.xid;
       const request = overtakes ? marked : this.#request(sessionId, xid);
       if (request !== undefined) step.topics.add(request);
-      if (request?.isMarked) step.culprit ??= callStack();
+      if (request?.isMarked && !isTxnWrong) step.culprit ??= serverFramesOf(captureStack());
+    };
+    onProposal = (proposed) => {
+      if (!isTxnWrong || proposed !== zxid) return;
+      step.topics.add(this.#txns.get(zxid)!);
+      step.culprit = serverFramesOf(captureStack());
     };
     try {
       collectTransitions(step.taken, run);
     } finally {
       onReply = null;
+      onProposal = null;
     }
 
     // What becomes of a waiting request is decided when its server's role changes.
@@ -147,7 +178,7 @@ export class Follower {
     cause.culprit = [];
   }
 
-  /** The deeds of an input that concern the violation, or else its first one. */
+  /** The deeds of an input that concern the violation, or else its first ones. */
   #tellInput(input: RecordedInput, topics: Set<Topic>): Deed[] {
     const cause = causeOf(input);
     const deeds = cause === null ? [] : this.#narrator.deedsOfCause(cause);
@@ -158,7 +189,7 @@ export class Follower {
     if (input.type === "SOCKET_CLOSED" && socket === this.#waiting) this.#waiting = null;
 
     const own = this.#concerning(deeds, socket, topics);
-    return this.#named(own.length > 0 ? own : deeds.slice(0, 1), socket);
+    return this.#named(own.length > 0 ? own : deeds.slice(0, MAX_OTHER_DEEDS), socket);
   }
 
   #tellEffect(effect: Effect, topics: Set<Topic>): Deed[] {
@@ -190,6 +221,7 @@ export class Follower {
       const { txn, txns = txn && [txn] } = deed.content as Content;
       const own = txns?.filter((it) => this.#topicOfTxn(it) !== undefined);
       const found = own?.map((it) => this.#topicOfTxn(it)!) ?? this.#topicsOf(deed, socket);
+      if (found.length === 0 && this.#isOfSession(deed, socket)) found.push("session");
       for (const topic of found) topics.add(topic);
       if (found.length === 0) return [];
 
@@ -197,6 +229,19 @@ export class Follower {
       const brief = own?.map(({ zxid, cxid, body }) => ({ zxid, cxid, body }));
       return brief === undefined ? deed : { ...deed, content: { txns: brief } };
     });
+  }
+
+  /**
+   * Whether this is traffic of the subject's session, or a packet between servers that names it.
+   */
+  #isOfSession({ content }: Deed, socket: number): boolean {
+    const { session } = this.#subject;
+    const { bytes, txn, txns } = content as Content;
+    if (session === null || txn !== undefined || txns !== undefined) return false;
+
+    const ofSocket = this.#sessions.get(socket);
+    if (ofSocket !== undefined) return formatSessionId(ofSocket) === session;
+    return bytes?.includes(session.slice("0x".length).padStart(16, "0"), 0, "hex") ?? false;
   }
 
   #topicOfTxn({ sessionId, cxid, zxid }: Txn): Topic | undefined {
@@ -256,16 +301,4 @@ export class Follower {
       (it) => it.xid === xid && session !== undefined && it.session === formatSessionId(session),
     );
   }
-}
-
-/** The server's functions that are running, innermost first. */
-function callStack(): string[] {
-  const { stackTraceLimit } = Error;
-  Error.stackTraceLimit = Number.POSITIVE_INFINITY;
-  const lines = (new Error().stack ?? "").split("\n");
-  Error.stackTraceLimit = stackTraceLimit;
-
-  return lines
-    .filter((line) => /\/(src|spec)\//.test(line) && !/\/src\/(cli|common\/charts)\//.test(line))
-    .map((line) => line.trim().replace(/[^ (]*\/(?=(src|spec)\/)/, ""));
 }

@@ -27,10 +27,10 @@ import {
   SUBJECTS_FILE,
   type TransitionLink,
 } from "../../linearizability/report/replay-subjects.ts";
+import { openRecording, processesOf } from "../../linearizability/steps/recordings.ts";
 import { connect } from "../../src/client/index.ts";
 import { frameOf, type Header, type RecordedTurn } from "../../src/host/recording/format.ts";
 import { parseLink } from "../diagrams/page/link.ts";
-import { openRecording, processesOf } from "./recordings.ts";
 import { replay } from "./replay.ts";
 import { allChartData } from "./transitions.ts";
 

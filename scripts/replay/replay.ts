@@ -1,4 +1,7 @@
 /** Runs recorded processes again, and compares what they do with what they did. */
+
+import { openRecording, type RecordedProcess } from "../../linearizability/steps/recordings.ts";
+import { ReplayedServer } from "../../linearizability/steps/replayed-server.ts";
 import { differencesBetween } from "../../model-tests/simulator/changes/differences.ts";
 import {
   type Action,
@@ -10,8 +13,6 @@ import {
 import { stackOf } from "../../src/common/errors.ts";
 import type { Effect, Effects } from "../../src/common/io/inputs-and-effects.ts";
 import type { RecordedInput, RecordedTurn } from "../../src/host/recording/format.ts";
-import { openRecording, type RecordedProcess } from "./recordings.ts";
-import { ReplayedServer } from "./replayed-server.ts";
 
 export interface ReplayOptions {
   /** Whether the code is not the recorded one. Its logs and its monitoring may then differ. */
@@ -20,6 +21,9 @@ export interface ReplayOptions {
 
   /** Sees each turn before it runs, and may return a function that runs its steps. */
   readonly watch?: (turn: RecordedTurn, firstStep: number) => RunStep | null;
+
+  /** Receives the lines of the server's trace. */
+  readonly traced?: (line: string) => void;
 
   /** The number of the step before which a debugger stops, and after whose turn the replay ends. */
   readonly pausesAt?: number;
@@ -41,12 +45,12 @@ export interface Divergence {
 /** Replays a process up to its end, or its divergence. `steps` have had the recorded effects. */
 export function replay(
   process: RecordedProcess,
-  { isChanged, cutOff, watch, pausesAt = Number.POSITIVE_INFINITY }: ReplayOptions,
+  { isChanged, cutOff, watch, traced, pausesAt = Number.POSITIVE_INFINITY }: ReplayOptions,
 ): { steps: number; divergence: Divergence | null } {
   const recording = openRecording(process.file, cutOff);
   if (recording === null) return { steps: 0, divergence: null };
 
-  const server = new ReplayedServer(recording.header);
+  const server = new ReplayedServer(recording.header, traced);
   const comparable = isChanged ? behaviourFilter() : (_: RecordedTurn, all: Action[]) => all;
   let steps = 0;
 

@@ -13,25 +13,28 @@ import { allChartData, describeTransition, transitionOf } from "./transitions.ts
 /** Long enough for a txn with its body. */
 const MAX_LINE_LENGTH = 400;
 
+const MAX_STEPS_OF_SESSION = 14;
+
 /** The folder of the report that gets the viewer of charts. */
 const VIEWER = "statecharts";
 
 export const nameOfStep = ({ process, step }: Pick<Told, "process" | "step">): string =>
   `${process.name}.${step}`;
 
+const isMarkedRequest = (topic: Topic): boolean => typeof topic === "object" && topic.isMarked;
+
 const placeOf = ({ place: [file, line] }: Transition): string => `${file}:${line}`;
 
 /** The transitions of a step, each only once, with how often it was taken. */
 function transitionsOf({ taken }: Told) {
-  return rollups(taken, (all) => all, transitionOf).map(([transition, all]) => ({
-    chart: all[0]!.chart,
-    transition,
-    count: all.length,
-  }));
+  return rollups(taken, (all) => all, transitionOf).flatMap(([transition, all]) =>
+    transition === undefined ? [] : { chart: all[0]!.chart, transition, count: all.length },
+  );
 }
 
 /** The step to look at first; undefined if the violation has none. `told` is in order of time. */
-export function markedStep({ lacksEvent }: Subject, told: readonly Told[]): Told | undefined {
+export function markedStep(subject: Subject, told: readonly Told[]): Told | undefined {
+  const { lacksEvent } = subject;
   const response = told.find(({ culprit }) => culprit !== undefined);
   if (!lacksEvent || response === undefined) return response;
 
@@ -40,20 +43,33 @@ export function markedStep({ lacksEvent }: Subject, told: readonly Told[]): Told
     ({ process, step, topics, taken }) =>
       process === response.process &&
       step <= response.step &&
-      [...topics].some((topic) => topic === "other" || !topic.isMarked) &&
+      [...topics].some((topic) => !isMarkedRequest(topic)) &&
       taken.some((it) => "event" in it && it.event === "TXN_APPLIED"),
   );
   return applied ?? response;
 }
 
+export interface StoryOptions {
+  /** The start of the run, in ms since 1970. */
+  readonly originMs: number;
+
+  /** Whether all steps show their transitions. The marked one always does. */
+  readonly hasTransitions: boolean;
+}
+
 /** @param told in the order of time */
-export function storyOf(subject: Subject, told: readonly Told[], originMs: number): string[] {
+export function storyOf(
+  subject: Subject,
+  told: readonly Told[],
+  { originMs, hasTransitions }: StoryOptions,
+): string[] {
   const marked = markedStep(subject, told);
 
   const tell = (step: Told): string[] => {
     const seconds = ((step.atMs - originMs) / 1000).toFixed(4);
     const inputs = step.input.map((deed) => describeDeed(deed, MAX_LINE_LENGTH));
-    const transitions = transitionsOf(step).map(({ chart, transition, count }) => {
+    const shown = hasTransitions || step === marked ? transitionsOf(step) : [];
+    const transitions = shown.map(({ chart, transition, count }) => {
       const times = count > 1 ? ` (${count} times)` : "";
       return `chart ${describeTransition(chart, transition)}${times}  ${placeOf(transition)}`;
     });
@@ -72,7 +88,21 @@ export function storyOf(subject: Subject, told: readonly Told[], originMs: numbe
     return topic === "other" ? [] : ["", title, "  No recorded server received this request."];
   };
 
+  // The cause comes first. A session has too many steps for all to be shown.
+  const isCauseKnown = marked !== undefined && (subject.step !== null || subject.isTxnWrong);
+  const ofSession = told
+    .filter(({ topics, atMs }) => topics.has("session") && atMs <= (marked?.atMs ?? 0))
+    .slice(-MAX_STEPS_OF_SESSION);
+
   return [
+    ...(isCauseKnown ? ["", "The wrong step", ...tell(marked)] : []),
+    ...(ofSession.length > 0
+      ? [
+          "",
+          `The last steps about session ${subject.session} until then`,
+          ...ofSession.flatMap(tell),
+        ]
+      : []),
     ...subject.requests.flatMap((request) => {
       const role = request.isMarked ? "The marked request" : "A related request";
       return section(`${role}, ${request.text}`, request);
@@ -82,15 +112,20 @@ export function storyOf(subject: Subject, told: readonly Told[], originMs: numbe
 }
 
 /** Writes the viewer of charts into a report's folder, and links to the transitions in it. */
-export async function linksOf(told: readonly Told[], report: string): Promise<TransitionLink[]> {
+export async function linksOf(
+  subject: Subject,
+  told: readonly Told[],
+  report: string,
+): Promise<TransitionLink[]> {
   const { viewerFiles, writeFiles } = await import("../diagrams/files.ts");
   const chartData = { ...allChartData(), files: {} };
   writeFiles(join(report, VIEWER), await viewerFiles(chartData));
   cpSync(inCheckout("docs/charts"), join(report, VIEWER), { recursive: true, force: false });
 
-  const isMarked = (topic: Topic) => topic === "other" || topic.isMarked;
+  const isMarked = (topic: Topic) => topic === "other" || isMarkedRequest(topic);
+  const marked = markedStep(subject, told);
   const links = told
-    .filter(({ topics }) => [...topics].some(isMarked))
+    .filter((step) => step === marked || [...step.topics].some(isMarked))
     .flatMap((step) =>
       transitionsOf(step).map(({ chart, transition }) => {
         const first = chartData.views.find((view) => view.chart === chart)!;

@@ -1,55 +1,7 @@
-/**
- * Sees every transition that the charts of a replayed server take: in xstate's interpreter, in the
- * compiled tables, and in hot handlers. Load the server's modules only after this one.
- */
-import { ChartCoverage } from "../../harness/chart-coverage.ts";
 import { type StoredChartData, storedChartData } from "../../harness/pages/viewer-document.tsx";
+import { keyOf, type Taken } from "../../linearizability/steps/transitions.ts";
 import { charts } from "../../spec/charts.ts";
-import { watchTransitions } from "../../src/common/charts/chart-step.ts";
-import { CompiledTable } from "../../src/common/charts/compiled-table.ts";
-import { watchHotEvents } from "../../src/common/charts/hot-handlers.ts";
-import { isWithin, type Transition } from "../../src/web/viewer/chart-data.ts";
-
-/** A transition of a chart: by its key, or by the active states and an event that has no guards. */
-export type Taken = { readonly chart: string } & (
-  | { readonly key: string }
-  | { readonly state: string; readonly event: string }
-);
-
-let collected: Taken[] | null = null;
-
-watchHotEvents((chart, state, event) => collected?.push({ chart, state, event }));
-
-// The owner of a table asks for the effects exactly when it takes a step.
-const { effects } = CompiledTable.prototype;
-CompiledTable.prototype.effects = function (state, column) {
-  if (collected !== null) {
-    const [event] = Object.entries(this.events).find(([, at]) => at === column)!;
-    collected.push({ chart: this.chart, state: this.states[state]!, event });
-  }
-  return effects.call(this, state, column);
-};
-
-const keysByChart = new Map(charts.map(({ machine }) => [machine.id, new ChartCoverage(machine)]));
-
-/** Appends to `taken` what the charts do while `run` executes. */
-export function collectTransitions(taken: Taken[], run: () => void): void {
-  const watch = watchTransitions((transitions) => {
-    for (const transition of transitions) {
-      const chart = transition.source.machine.id;
-      const key = keysByChart.get(chart)?.keyOf(transition);
-      if (key !== undefined) taken.push({ chart, key });
-    }
-  });
-
-  collected = taken;
-  try {
-    run();
-  } finally {
-    collected = null;
-    watch.unsubscribe();
-  }
-}
+import type { Transition } from "../../src/web/viewer/chart-data.ts";
 
 let chartData: StoredChartData | undefined;
 
@@ -59,17 +11,11 @@ export function allChartData(): StoredChartData {
   return chartData;
 }
 
-/** The transition as the viewer of charts knows it. */
-export function transitionOf(taken: Taken): Transition {
-  const { transitions } = allChartData().charts.find(({ id }) => id === taken.chart)!;
-  if ("key" in taken) return transitions.find(({ key }) => key === taken.key)!;
-
-  // The innermost state that has the event takes it.
-  const leaves = taken.state.split(",");
-  return transitions
-    .filter(({ key, from }) => key.startsWith(`${from} ${taken.event}#`))
-    .filter(({ from }) => leaves.some((leaf) => isWithin(leaf, from)))
-    .reduce((outer, inner) => (inner.from.length > outer.from.length ? inner : outer));
+/** The transition as the viewer knows it; undefined if only the chart of another build has it. */
+export function transitionOf(taken: Taken): Transition | undefined {
+  const chart = allChartData().charts.find(({ id }) => id === taken.chart);
+  const key = keyOf(taken);
+  return chart?.transitions.find((transition) => transition.key === key);
 }
 
 /** Such as `peer: following.broadcast on COMMIT, handled by follower.commit`. */

@@ -109,8 +109,7 @@ export async function checkRecordedRun(verdict: "valid" | "violation", folder: s
   const archive = join("scripts/site/recorded", `${verdict}.tar.gz`);
   await execa("tar", ["-xzf", inCheckout(archive), "-C", folder]);
 
-  // The traces are not kept, because every change of a chart would make them wrong.
-  const judgement = checkRun(openRun(folder), { traces: false });
+  const judgement = checkRun(openRun(folder));
   if (judgement.verdict !== verdict) {
     throw new SiteError(
       `The verdict on ${archive} is now "${judgement.verdict}". ` +

@@ -71,7 +71,7 @@ describe.skipIf(!isInstalled)(
       }
 
       const run = runIn("sound");
-      const { verdict, violations, doubts, history, experience } = checkRun(run, { traces: false });
+      const { verdict, violations, doubts, history, experience } = checkRun(run);
       expect({ verdict, violations, doubts }).toEqual({
         verdict: "valid",
         violations: [],
@@ -100,7 +100,7 @@ describe.skipIf(!isInstalled)(
 
       // The run's own final reads can meet the bug too, which would say nothing about programs.
       const run = runIn("planted");
-      const { violations, history } = checkRun(run, { traces: false });
+      const { violations, history } = checkRun(run);
       const { procs } = programOf(run.folder!)!;
       const ofPrograms = violations.filter(({ ops }) =>
         procs.includes(history.operations.proc[ops[0]!]!),

@@ -28,7 +28,8 @@ export type Unit =
   | "sessions"
   | "transactions"
   | "digests"
-  | "servers";
+  | "servers"
+  | "steps";
 
 export interface Guarantee {
   readonly name: string;
@@ -39,7 +40,7 @@ export interface Guarantee {
    * The evidence without which the guarantee cannot be judged. "settings" stands for the servers'
    * logs together with their settings.
    */
-  readonly needs?: "zxids" | "logs" | "settings" | "traces";
+  readonly needs?: "zxids" | "logs" | "settings" | "recordings";
 
   /** The ids of its properties, separated by spaces. */
   readonly ids: string;
@@ -185,10 +186,19 @@ export const STRONGER: readonly Guarantee[] = [
   },
   {
     ids: "T1",
-    name: "trace conformance",
-    unit: "servers",
-    needs: "traces",
-    statement: "Every step of a server is one that its statecharts allow.",
+    name: "proved protocol",
+    unit: "steps",
+    needs: "recordings",
+    statement: "The proved protocol for Zab, elections and leases allows every step of a server.",
+  },
+  {
+    ids: "T2",
+    name: "server invariants",
+    unit: "steps",
+    needs: "recordings",
+    statement:
+      "Servers agree on their znodes and sessions. A session expires once, and not early. " +
+      "No server reports an error or drops a link that no fault explains.",
   },
 ];
 

@@ -2,6 +2,7 @@
  * What the checks of a history can find: violations (the servers did something wrong) and doubts
  * (the evidence is not sufficient). All checks use these types, so that one report serves them all.
  */
+import type { WrongStep } from "../../steps/result.ts";
 
 /**
  * The properties that are checked. Their ids are those of docs/evidence/history-checker.md; reports
@@ -46,8 +47,10 @@ export type Property =
   | "I8 log continuity"
   | "I9 snapshots restore the tree"
   | "I10 digests agree"
-  /** The servers' behaviour is allowed by their charts. */
-  | "T1 traces follow the charts"
+  /** Each recorded step of a server is one of the proved protocol, or changes nothing in it. */
+  | "T1 steps follow the proof"
+  /** No recorded step breaks a rule in linearizability/server-rules. */
+  | "T2 steps keep the rules"
   /** The only property that is checked for foreign histories. */
   | "linearizability";
 
@@ -90,6 +93,9 @@ export interface Violation {
 
   /** The affected znode, if any. */
   readonly path?: string;
+
+  /** The step of a server that is the violation, and its time in µs. */
+  readonly step?: WrongStep & { readonly us: number };
 
   /** The server that has ended by itself, if that is the violation. */
   readonly crashedServer?: number;

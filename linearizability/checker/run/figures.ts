@@ -8,7 +8,7 @@ import type { Program, RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { counted } from "../findings/describe.ts";
-import type { Doubt } from "../findings/violation.ts";
+import type { Caveat, Doubt } from "../findings/violation.ts";
 import { faultPeriodsOf, timesWithoutWrites } from "./fault-free-periods.ts";
 
 /** The statistics of a run. */
@@ -141,6 +141,12 @@ export function figuresOf(history: History, { floors }: RunManifest, program?: P
       floors.recoveredShare || DEFAULT_RECOVERED_SHARE,
     ),
   };
+}
+
+/** On a busy machine, a mere restart can take the whole pause between two faults. */
+export function caveatsOf({ busyShare }: RunManifest): Caveat[] {
+  const leftOut = "how soon the throughput returns after a fault (busy machine)";
+  return busyShare === undefined ? [] : [{ concerns: ["C7 servers catch up"], leftOut }];
 }
 
 /** Returns one doubt for each floor that the run has not reached. */

@@ -1,12 +1,9 @@
 import { expect, test } from "vitest";
+import type { History } from "../../history/history.ts";
 import { Op, Operations, Outcome } from "../../history/operations.ts";
-import { ReplayCoverage } from "../../traces/chart-replay.ts";
-import type { TraceCheck } from "./other-evidence.ts";
 import { describeUnreached, reachOf } from "./reach.ts";
 
-function tracesWith(coverage: ReplayCoverage): TraceCheck {
-  return { result: "accepted", summary: "", violations: [], taken: coverage.taken, took: 0 };
-}
+const NOTHING = { operations: new Operations(), faults: [] };
 
 test("only an answer counts for a request and for an error", () => {
   const operations = new Operations();
@@ -15,7 +12,7 @@ test("only an answer counts for a request and for an error", () => {
   operations.err[refused] = "NOAUTH";
   operations.add(Op.delete, { path: "/a", version: -1 });
 
-  const { missingRequests, missingErrors } = reachOf(operations, null);
+  const { missingRequests, missingErrors } = reachOf({ operations, faults: [] }, {});
 
   expect(missingRequests).toEqual(expect.arrayContaining(["delete", "create ephemeral"]));
   expect(missingRequests).not.toContain("create container");
@@ -23,11 +20,20 @@ test("only an answer counts for a request and for an error", () => {
   expect(missingErrors).not.toContain("NOAUTH");
 });
 
-test("a transition in a trace is taken, and its state is reached", () => {
-  const coverage = new ReplayCoverage();
-  coverage.inState("session", "alive", "TOUCHED");
+test("a nemesis counts only if it has injected a fault", () => {
+  const faults = [
+    { nemesis: "kill-all", action: "inject" },
+    { nemesis: "slow-disk-majority", action: "skipped" },
+  ] as unknown as History["faults"];
+  const knownNemeses = ["kill-all", "slow-disk-majority", "wipe"];
 
-  const { subjects } = reachOf(new Operations(), tracesWith(coverage));
+  const rows = describeUnreached(reachOf({ ...NOTHING, faults }, { knownNemeses }));
+
+  expect(rows[0]).toEqual(["faults", "slow-disk-majority, wipe"]);
+});
+
+test("a transition that a server has taken counts, and so does its state", () => {
+  const { subjects } = reachOf(NOTHING, {}, { session: { "alive TOUCHED#0": 1 } });
   const { transitions, states } = subjects!
     .flatMap(({ charts }) => charts)
     .find(({ chart }) => chart.machine.id === "session")!;
@@ -38,14 +44,14 @@ test("a transition in a trace is taken, and its state is reached", () => {
 });
 
 test("a run that has tried nothing is described in four rows", () => {
-  const rows = describeUnreached(reachOf(new Operations(), tracesWith(new ReplayCoverage())));
+  const rows = describeUnreached(reachOf(NOTHING, {}, {}));
 
   expect(rows.map(([label]) => label)).toEqual(["requests", "errors", "Zab", "sessions"]);
   expect(rows[2]![1]).toMatch(/^(\d+) of \1 transitions were not taken, and none on /);
 });
 
-test("without traces, nothing is claimed about the charts", () => {
-  const rows = describeUnreached(reachOf(new Operations(), null));
+test("without the servers' steps, nothing is claimed about the charts", () => {
+  const rows = describeUnreached(reachOf(NOTHING, {}));
 
   expect(rows.at(-1)).toEqual(["charts", expect.stringContaining("not known")]);
 });

@@ -4,14 +4,13 @@
  * charts, so a new request, error or transition appears here by itself.
  */
 import type { AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { ChartCoverage } from "../../../harness/chart-coverage.ts";
+import { ChartCoverage, type FiredCounts } from "../../../harness/chart-coverage.ts";
 import { type Chart, charts } from "../../../spec/charts.ts";
 import { ZNODE_ERRORS } from "../../../spec/models/znode-tree.ts";
-import { actionType } from "../../../src/common/charts/hot-table.ts";
 import { eventName } from "../../../src/web/viewer/chart-data.ts";
-import { MODES } from "../../history/format.ts";
+import { MODES, type RunManifest } from "../../history/format.ts";
+import type { History } from "../../history/history.ts";
 import { isOfKeeper, OPS, Op, type Operations } from "../../history/operations.ts";
-import type { TraceCheck } from "./other-evidence.ts";
 
 export interface Reach {
   /** The kinds of requests that no server has answered. */
@@ -20,7 +19,10 @@ export interface Reach {
   /** The errors of the reference model that no answer has. */
   readonly missingErrors: readonly string[];
 
-  /** null if the traces were not judged. */
+  /** The nemeses that have injected no fault. */
+  readonly missingFaults: readonly string[];
+
+  /** null if the servers' steps were not checked. */
   readonly subjects: readonly SubjectReach[] | null;
 }
 
@@ -32,8 +34,6 @@ interface SubjectReach {
 
 export interface ChartReach {
   readonly chart: Chart;
-
-  /** Without the transitions of which a trace cannot tell whether they were taken. */
   readonly transitions: readonly TransitionReach[];
 
   /** The paths of the states that some server has been in. */
@@ -57,19 +57,28 @@ const SUBJECTS = {
 /** A line names at most so many events. */
 const MAX_EVENTS = 7;
 
-export function reachOf(operations: Operations, traces: TraceCheck | null): Reach {
+/** @param taken the transitions that the servers have taken, if that is known */
+export function reachOf(
+  { operations, faults }: Pick<History, "operations" | "faults">,
+  { knownNemeses = [] }: Pick<RunManifest, "knownNemeses">,
+  taken?: FiredCounts,
+): Reach {
   const answered = answeredIn(operations);
+  const injected = faults
+    .filter(({ action }) => action !== "skipped")
+    .map(({ nemesis }) => nemesis);
   const subjects = Object.entries(SUBJECTS).map(([subject, ids]) => ({
     subject,
     charts: charts
       .filter(({ machine }) => ids.includes(machine.id))
-      .map((chart) => reachOfChart(chart, traces?.taken.get(chart.machine.id))),
+      .map((chart) => reachOfChart(chart, taken?.[chart.machine.id])),
   }));
 
   return {
     missingRequests: possibleRequests().filter((name) => !answered.requests.has(name)),
     missingErrors: [...ZNODE_ERRORS, ...OTHER_ERRORS].filter((name) => !answered.errors.has(name)),
-    subjects: traces?.result === "accepted" ? subjects : null,
+    missingFaults: knownNemeses.filter((name) => !injected.includes(name)),
+    subjects: taken === undefined ? null : subjects,
   };
 }
 
@@ -122,7 +131,7 @@ function answeredIn(operations: Operations): { requests: Set<string>; errors: Se
 
 // ---- charts
 
-function reachOfChart(chart: Chart, counts: ReadonlyMap<string, number> = new Map()): ChartReach {
+function reachOfChart(chart: Chart, counts: FiredCounts[string] = {}): ChartReach {
   const keys = new ChartCoverage(chart.machine);
   const transitions: TransitionReach[] = [];
   const states = new Set<string>();
@@ -130,14 +139,12 @@ function reachOfChart(chart: Chart, counts: ReadonlyMap<string, number> = new Ma
   for (const transition of transitionsIn(chart.machine.root)) {
     const key = keys.keyOf(transition)!;
     const { source, target = [], eventType } = transition;
-    const isTaken = (counts.get(key) ?? 0) > 0;
+    const isTaken = (counts[key] ?? 0) > 0;
 
     if (isTaken) {
       for (const state of [source, ...target.flatMap(enteredWith)]) addWithParents(states, state);
     }
-    if (isTaken || isTraced(chart, transition)) {
-      transitions.push({ key, from: source.path.join("."), event: eventName(eventType), isTaken });
-    }
+    transitions.push({ key, from: source.path.join("."), event: eventName(eventType), isTaken });
   }
   return { chart, transitions, states };
 }
@@ -157,23 +164,18 @@ function addWithParents(paths: Set<string>, state: AnyStateNode | undefined): vo
   for (let at = state; at !== undefined; at = at.parent) paths.add(at.path.join("."));
 }
 
-/** A trace has every step of a chart. Of the hot events of Zab, it has only the packets. */
-function isTraced({ machine, sources }: Chart, { actions, eventType }: AnyTransitionDefinition) {
-  const isHot = actions.some((action) => actionType(action) === "hot");
-  return !isHot || machine.id === "session" || sources[eventType] === "wire";
-}
-
 // ---- as text
 
-/** What never occurred, in at most four rows. */
+/** What never occurred, in at most five rows. */
 export function describeUnreached(reach: Reach): [label: string, text: string][] {
-  const { missingRequests, missingErrors, subjects } = reach;
+  const { missingRequests, missingErrors, missingFaults, subjects } = reach;
 
   const ofCharts: [string, string][] =
     subjects === null
-      ? [["charts", "not known, because no server traces were checked"]]
+      ? [["charts", "not known, because the servers' steps were not checked"]]
       : subjects.map(({ subject, charts }) => [subject, describeUntaken(charts)]);
   const rows: [string, string][] = [
+    ["faults", missingFaults.join(", ")],
     ["requests", missingRequests.join(", ")],
     ["errors", missingErrors.join(", ")],
     ...ofCharts,

@@ -12,10 +12,11 @@ import type { MergedLog } from "../zxid-check/logs/merged-log.ts";
 import { holeAt } from "./lost-txns.ts";
 
 /** These rules object to a txn. Other clients may see its effect before its author is answered. */
-const RULES_OF_TXNS = ["1 logs", "3 uniqueness", "2 unknown writes", "4 writes"];
+export const RULES_OF_TXNS = ["1 logs", "3 uniqueness", "2 unknown writes", "4 writes"];
 
 /** If several rules object at the same moment, the earliest in this list explains the most. */
 const RULE_ORDER: readonly string[] = [
+  "steps",
   ...RULES_OF_TXNS,
   "10 sessions",
   "8 session order",
@@ -28,7 +29,6 @@ const RULE_ORDER: readonly string[] = [
   "9 watches",
   "11 invariants",
   "digests",
-  "traces",
   "the run",
   // Knows less than the zxid check, which has the zxids.
   "search",
@@ -64,12 +64,14 @@ export function earliestFirst(
 
 /** A violation that has no place in the history comes after its end. */
 function momentOf(violation: Violation, history: History, log: MergedLog | null): number {
-  const { rule, anomaly, line, zxid, crashedServer, diverged } = violation;
+  const { rule, anomaly, line, zxid, crashedServer, diverged, step } = violation;
 
-  // A log has its times in whole milliseconds, so they are never too late.
-  if (diverged !== undefined) {
+  // A log has its times in whole milliseconds, so they are never too late. A step gets the same
+  // allowance, and so comes before what it has logged.
+  const us = step === undefined ? diverged?.us : step.us - 1000;
+  if (us !== undefined) {
     const { invoked, invokeLine, count } = history.operations;
-    return invokeLine[bisectLeft(invoked, diverged.us, 0, count) - 1] ?? 0;
+    return invokeLine[bisectLeft(invoked, us, 0, count) - 1] ?? 0;
   }
 
   // These show that something went wrong, but neither what nor when.
@@ -100,7 +102,7 @@ function firstLineShowing(zxid: number, { operations, events, lines }: History):
 }
 
 function rankOf({ property, rule, anomaly }: Violation): number {
-  if (ROOT_CAUSES.includes(property) && rule === "1 logs") return -1;
+  if (ROOT_CAUSES.includes(property) && rule === "1 logs") return RULE_ORDER.indexOf(rule) - 0.5;
 
   // A lost rejection (an error txn that is in no log) changed nothing, so it ranks after lost
   // writes.

@@ -4,6 +4,7 @@
  */
 
 import { formatRow } from "../../../src/cli/table.ts";
+import type { StepCheck } from "../../steps/launch.ts";
 import type { Judgement } from "../check-run.ts";
 import { counted, describeOp } from "../findings/describe.ts";
 import {
@@ -18,6 +19,9 @@ import { adviceFor, describeExperience, momentsOf, resultOfProgram } from "../ru
 import { describeFigures } from "../run/figures.ts";
 import { describeUnreached } from "../run/reach.ts";
 import { type Checked, describeServers, guaranteesOf } from "./results.ts";
+
+/** So many of the functions that ran in a wrong step are printed, from the innermost on. */
+const MAX_FRAMES = 6;
 
 /** The lines above the violations: what was checked, and the result for each guarantee. */
 export function headOf(judgement: Judgement): string[] {
@@ -70,7 +74,7 @@ export function findingLinesOf(
   ];
 }
 
-/** At most five lines that precede the verdict "valid", about what the run has not tried. */
+/** The lines that precede the verdict "valid", about what the run has not tried. */
 export function limitsOf({ verdict, reach, experience }: Judgement): string[] {
   // Whoever checks a program has chosen its requests, and does not test the servers.
   const rows = describeUnreached(reach);
@@ -136,7 +140,7 @@ export function labelledLine(label: string, text: string): string {
 type Check = readonly [name: string, what: string, ms: number | null];
 
 function checks(judgement: Judgement): Check[] {
-  const { figures, zxidCheck, search, logs, traces, took, manifest } = judgement;
+  const { figures, zxidCheck, search, logs, steps, took, manifest } = judgement;
   const lines: Check[] = [
     ...(manifest.servers.length > 0 || manifest.command !== ""
       ? [["system", manifest.system, null] as const]
@@ -166,8 +170,33 @@ function checks(judgement: Judgement): Check[] {
     ]);
   }
 
-  if (traces !== null) lines.push(["traces", `${traces.result}: ${traces.summary}`, traces.took]);
+  if (steps !== null) lines.push(checkOfSteps(steps));
   return lines;
+}
+
+function checkOfSteps(check: StepCheck): Check {
+  if (check.result === "failed") return ["steps", "could not be checked, see below", null];
+  if (check.result !== "checked") return ["steps", `not checked: ${check.why}`, null];
+
+  const { processes, wrong, tookMs } = check.checked;
+  const result = wrong === null ? "valid" : "see below";
+  return [
+    "steps",
+    `of ${processes} server processes, replayed beside the proof: ${result}`,
+    tookMs,
+  ];
+}
+
+/** Where the proof has the guard that a step breaks, and where the server has taken that step. */
+export function locateInCode({ step }: Violation): string[] {
+  if (step === undefined) return [];
+
+  const { guard, stack, input } = step;
+  return [
+    ...(guard === null ? [] : [`${guard.action}: ${guard.about} The guard is in ${guard.place}.`]),
+    ...(stack.length === 0 ? [] : [`The step's input is ${input}. The server did it here:`]),
+    ...stack.slice(0, MAX_FRAMES).map((frame) => `  ${frame}`),
+  ];
 }
 
 /** A violation in a few lines, without its title. */
@@ -182,6 +211,7 @@ export function describeBriefly(judgement: Judgement, violation: Violation): str
     ...(actual === undefined ? [] : [`found    ${actual}`]),
     ...ops.slice(0, 1).map((i) => describeOp(judgement.history.operations, i)),
     ...locateInHistory(judgement, violation),
+    ...locateInCode(violation),
   ];
 }
 

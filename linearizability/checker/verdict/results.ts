@@ -77,7 +77,7 @@ export function guaranteesOf(
 
 /** @param count how many of the guarantee's units the run has */
 function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [Status, string] {
-  const { violations, doubts, caveats, verdict, zxidCheck, logs, traces } = judgement;
+  const { violations, doubts, caveats, verdict, zxidCheck, logs, steps } = judgement;
   const isConcerned = (properties: readonly Property[]): boolean =>
     properties.some((property) => guaranteeOf(property) === guarantee);
 
@@ -102,7 +102,7 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
     zxids: zxidCheck !== null,
     logs: zxidCheck !== null && logs !== null,
     settings: zxidCheck !== null && logs !== null && judgement.manifest.access !== undefined,
-    traces: traces !== null && traces.result !== "not checked",
+    recordings: steps?.result === "checked",
   };
   const doubt = doubts.find(({ concerns }) => concerns !== undefined && isConcerned(concerns));
   const leftOut = caveats.filter(({ concerns }) => isConcerned(concerns));
@@ -111,7 +111,8 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
   const hasNothingToCheck = count === 0 && OF_HISTORY.includes(unit) && !isLeftOut;
   if (needs !== undefined && !has[needs] && !hasNothingToCheck) {
     const lacking = needs === "settings" && !has.logs ? "logs" : needs;
-    return ["not checked", `not checked: no ${lacking}`];
+    const isExplained = needs === "recordings" && steps?.result === "not checked";
+    return ["not checked", `not checked: ${isExplained ? steps.why : `no ${lacking}`}`];
   }
   if (count === 0 && (unit !== "watch events" || !isLeftOut)) {
     return ["not exercised", "not exercised"];
@@ -119,8 +120,9 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
 
   if (doubt !== undefined) return ["partly checked", `partly checked: ${doubt.summary}`];
   if (verdict === "violation") {
-    // The zxid check goes on after a violation, but the search does not.
-    const isComplete = has.logs && needs !== "traces";
+    // The zxid check goes on after a violation, but the search and the check of steps do not.
+    const hasAllSteps = steps?.result === "checked" && steps.checked.wrong === null;
+    const isComplete = needs === "recordings" ? hasAllSteps : has.logs;
     return ["undecided", isComplete ? "nothing found" : "undecided, because of the violation"];
   }
   if (doubts.some(({ concerns }) => concerns === undefined)) {
@@ -148,8 +150,19 @@ export function describeVerdict(judgement: Judgement): string {
   }
 
   const lacks = first === undefined ? "" : `; it lacks Zoetrope's ${titleOf(first)}`;
-  const leftOut = describeLeftOut(judgement);
-  return `valid under ${MODEL}${lacks}${leftOut === null ? "" : `. ${leftOut}`}`;
+  const limits = [describeBusyMachine(judgement), describeLeftOut(judgement)].filter(Boolean);
+  return `valid under ${MODEL}${lacks}${limits.length === 0 ? "" : `. ${limits.join(" ")}`}`;
+}
+
+/** A sentence about a run that has had less time on the cores than it needs; else null. */
+export function describeBusyMachine({ manifest, figures }: Judgement): string | null {
+  if (manifest.busyShare === undefined) return null;
+
+  return (
+    "This is weak evidence, because the machine was busy: the run waited for a core for " +
+    `${Math.round(100 * manifest.busyShare)} % of its time, and its clients got only ` +
+    `${counted(figures.ok + figures.failed, "response")}.`
+  );
 }
 
 /** A sentence about all that the verdict does not cover; null if it covers everything. */
@@ -169,7 +182,13 @@ export function describeLeftOut(judgement: Judgement): string | null {
   return parts.length === 0 ? null : `Not checked: ${parts.join("; ")}.`;
 }
 
-function countsOf({ history, zxidCheck, manifest, experience }: Judgement): Record<Unit, number> {
+function countsOf({
+  history,
+  zxidCheck,
+  manifest,
+  experience,
+  steps,
+}: Judgement): Record<Unit, number> {
   const { operations, events, digests } = history;
   const counts = countsAsWork(operations, experience);
   const answered = operations.op
@@ -199,6 +218,7 @@ function countsOf({ history, zxidCheck, manifest, experience }: Judgement): Reco
     transactions: zxidCheck?.log?.count ?? 0,
     digests: digests.length,
     servers: manifest.servers.length,
+    steps: steps?.result === "checked" ? steps.checked.steps : 0,
   };
 }
 

@@ -44,6 +44,8 @@ export interface FiniteStructure {
   isQuorum?(set: number): boolean;
   /** Text for a reconfig txn, such as its voters. */
   showConfig?(config: number): string;
+  /** Text for the session with this number. */
+  showSession?(session: number): string;
   /** The timeout of each session, by the session's number. */
   readonly timeoutsMs: readonly number[];
   /** By history: the session that its last txn expires. */
@@ -115,7 +117,7 @@ export function interpret(structure: FiniteStructure): Interpretation {
       if (sort === "Servers") return showServers(servers.filter((id) => isIn(id, value)));
       if (sort === "Time") return `${Number(value.toFixed(2))} ms`;
       if (sort === "Server") return `s${value}`;
-      if (sort === "Session") return `x${value}`;
+      if (sort === "Session") return structure.showSession?.(value) ?? `x${value}`;
       return String(value);
     },
   };

@@ -144,12 +144,12 @@ class Session {
     const { context, subtrees, random, kind } = this.#options;
     const { perSecond, burst } = this.#habits;
 
-    if (kind === "owner") void this.#createOwnNode();
+    if (kind === "owner" || kind === "holder") void this.#createOwnNode();
 
     const share = kind === "roamer" ? 1 : USUAL_SERVERS / context.serverAddresses.length;
-    const sending = context.paced((share * perSecond) / burst, random, this.#client, () =>
-      this.#sendBurst(),
-    );
+    const sending =
+      perSecond > 0 &&
+      context.paced((share * perSecond) / burst, random, this.#client, () => this.#sendBurst());
 
     // The close need not wait for the requests that are under way.
     await this.#live();

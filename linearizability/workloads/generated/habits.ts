@@ -10,10 +10,11 @@ import type { Random } from "../../../src/testing/random.ts";
  * behind a write or a sync, so each kind can be answered wrongly when the others cannot.
  * - A writer sends all kinds of requests.
  * - A reader only syncs and reads. There are two, so that a server has syncs of several sessions.
- * - An owner creates an ephemeral node, and then only reads, as the holder of a lock does.
+ * - An owner creates an ephemeral node, and then only reads.
+ * - A holder creates one too, and then only pings, as the holder of a lock does.
  * - An idler owns nothing, and reads rarely. Only the reports of its server keep its session alive.
  */
-export const RESIDENTS = ["writer", "reader", "reader", "owner", "idler"] as const;
+export const RESIDENTS = ["writer", "reader", "reader", "owner", "holder", "idler"] as const;
 export type ClientKind = (typeof RESIDENTS)[number] | "roamer";
 
 export interface Habits {
@@ -37,6 +38,7 @@ export const PER_SECOND: Readonly<Record<ClientKind, number>> = {
   writer: 130,
   reader: 16,
   owner: 20,
+  holder: 0,
   idler: 3,
   roamer: 75,
 };
@@ -49,6 +51,7 @@ const TIMEOUTS_MS: Readonly<Record<ClientKind, readonly number[]>> = {
   writer: [10_000, LONGEST_TIMEOUT_MS],
   reader: [10_000, LONGEST_TIMEOUT_MS],
   owner: [1000],
+  holder: [1000, 2500, 4000],
   idler: [1000, 2500, 4000],
   roamer: [1000, 1500, 1500, 2500, 4000],
 };

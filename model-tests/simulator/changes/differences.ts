@@ -7,7 +7,7 @@
  * the simulator. The runs then have nothing more to tell each other, and the comparison ends.
  */
 import { isDeepStrictEqual } from "node:util";
-import { formatValue } from "../oracle/messages.ts";
+import { formatValue } from "../../../linearizability/server-rules/difference.ts";
 import { type Deed, describeDeed, type Narration, narrate } from "./narration.ts";
 import { storyOf } from "./story.ts";
 import { type Action, areSame, type Compared, isSame, type Turn } from "./turns.ts";

@@ -1,4 +1,6 @@
 /** Tells a recorded run (turns.ts) in words: what each server receives, and what it does. */
+
+import { formatValue } from "../../../linearizability/server-rules/difference.ts";
 import type { Input } from "../../../src/common/io/inputs-and-effects.ts";
 import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import {
@@ -8,7 +10,6 @@ import {
   RECORD_LENGTH_AT,
   RECORD_OVERHEAD_BYTES,
 } from "../../../src/server/persistence/log/log-format.ts";
-import { formatValue } from "../oracle/messages.ts";
 import { type Streams, streamsOf } from "./streams.ts";
 import type { Action, Cause, Turn } from "./turns.ts";
 

@@ -2,6 +2,8 @@
  * Decodes the bytes of a recorded connection into named messages, so that a difference can be told
  * as "the version in the answer to setData", and not as "byte 52".
  */
+
+import { Frames } from "../../../harness/wire/frames.ts";
 import { QuorumStream } from "../../../harness/wire/quorum-stream.ts";
 import type { ListenPort } from "../../../src/common/io/inputs-and-effects.ts";
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
@@ -15,7 +17,6 @@ import {
 } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import * as R from "../../../src/common/protocol/records.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
-import { Frames } from "../oracle/frames.ts";
 import { readAnswer, readRequest } from "../oracle/messages.ts";
 
 /** A packet, a request or an answer. */

@@ -9,7 +9,9 @@
 
 import type { Answer } from "../../../harness/requests/expected-writes.ts";
 import { digestOf } from "../../../harness/requests/request-source.ts";
+import { Frames } from "../../../harness/wire/frames.ts";
 import { isWrite, type Request } from "../../../harness/wire/messages.ts";
+import { difference, formatValue } from "../../../linearizability/server-rules/difference.ts";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
@@ -31,10 +33,9 @@ import {
   type Session,
   type Version,
 } from "./facts.ts";
-import { Frames } from "./frames.ts";
 import { type ConnectionContext, Handshake } from "./handshake.ts";
 import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
-import { difference, formatValue, isTaken, readAnswer, readRequest } from "./messages.ts";
+import { isTaken, readAnswer, readRequest } from "./messages.ts";
 
 /** A watch event that the server owes to the client. */
 interface DueEvent extends Change {

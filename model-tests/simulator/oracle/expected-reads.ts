@@ -8,6 +8,7 @@ import { bytesOf } from "../../../harness/fixtures/model-txns.ts";
 import type { Answer } from "../../../harness/requests/expected-writes.ts";
 import { keeperChangeOf } from "../../../harness/requests/expected-writes.ts";
 import type { Op, Request } from "../../../harness/wire/messages.ts";
+import { ANYTHING } from "../../../linearizability/server-rules/difference.ts";
 import { filteredChildren, readableDescendants, writesFor } from "../../../spec/models/keeper.ts";
 import { type Caller, may, shownAcl } from "../../../spec/models/permissions.ts";
 import type { Watches, WatchKind } from "../../../spec/models/watches.ts";
@@ -17,7 +18,6 @@ import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { FEATURE_FLAGS_PATH, type KeeperRead } from "../../../src/common/protocol/keeper.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
-import { ANYTHING } from "./messages.ts";
 
 /** The state in which a request is answered. */
 export interface Reader {

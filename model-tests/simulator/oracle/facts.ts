@@ -7,6 +7,12 @@
 import type { Expectation } from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
 import type { Refinement } from "../../../linearizability/refinement/refinement.ts";
+import { formatValue } from "../../../linearizability/server-rules/difference.ts";
+import type {
+  SignOfLife,
+  SignsOfLife,
+} from "../../../linearizability/server-rules/signs-of-life.ts";
+import type { ErrorTolerance } from "../../../linearizability/server-rules/tolerated-errors.ts";
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
   formatSessionId,
@@ -18,10 +24,7 @@ import { opName } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
-import { formatValue } from "./messages.ts";
 import type { Verdict } from "./rules.ts";
-import type { SignOfLife, SignsOfLife } from "./signs-of-life.ts";
-import type { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
 export interface Facts {

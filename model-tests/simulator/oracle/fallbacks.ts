@@ -1,7 +1,7 @@
 /**
  * The part of the simulator's oracle that objects to fallbacks which no fault has made necessary.
- * A server that sends its whole tree, or that drops a link and synchronizes again, ends up with the
- * right data. So a bug that causes this would break no other rule, and only cost time.
+ * A learner that is sent a whole tree ends up with the right data. So a bug that causes this would
+ * break no other rule, and only cost time.
  */
 
 import { before } from "../../../linearizability/refinement/intercept.ts";
@@ -28,7 +28,6 @@ export class Fallbacks {
     this.#files = files;
     this.#id = id;
 
-    this.#watchLinks(server);
     before(server.storage.log, "readLog", (from, to, visitor) =>
       before(visitor, "end", (outcome) => this.#readingEnded(from, to, outcome)),
     );
@@ -65,33 +64,5 @@ export class Fallbacks {
       !this.#files.hasAllTxns(from, to),
       () => `s${this.#id} does not find ${hex(from)} to ${hex(to)} in its log, which has them all`,
     );
-  }
-
-  /** Two right servers never send each other a packet for which the receiver drops the link. */
-  #watchLinks(server: Server): void {
-    const { verdict, tolerance } = this.#facts;
-    const { member, trace } = server;
-
-    // The event with which a chart would drop the link whose bytes the server is reading.
-    let rejection: string | null = null;
-    before(server, "step", (input) => {
-      rejection = null;
-      if (input.type !== "SOCKET_DATA") return;
-
-      if (input.socket === member.roles.learner?.connection.link.socket) rejection = "LEADER_LOST";
-      if (member.learnerMaster?.handler(input.socket)?.streaming) rejection = "BAD_PACKET";
-    });
-
-    trace.watchers.add((chart, _state, _content, event) => {
-      // A learner that gets another role by a reconfig must connect again.
-      if (chart === "reconfig") rejection = null;
-      if (rejection === null) return;
-
-      verdict.require(
-        "NoPacketIsRejected",
-        event.type !== rejection || tolerance.allows(this.#id, "rejected packet"),
-        () => `s${this.#id} drops a link: ${(event as { reason?: string }).reason}`,
-      );
-    });
   }
 }

@@ -12,6 +12,8 @@ import {
   type ServerLog,
 } from "../../../linearizability/checker/zxid-check/logs/server-log.ts";
 import { before } from "../../../linearizability/refinement/intercept.ts";
+import { difference } from "../../../linearizability/server-rules/difference.ts";
+import { treeDifference } from "../../../linearizability/server-rules/replicas.ts";
 import { epochOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { decodeTxn } from "../../../src/common/protocol/txn.ts";
 import { storageConfig } from "../../../src/server/config/storage-config.ts";
@@ -23,8 +25,6 @@ import { type FakeDisk, LOSES_UNSYNCED } from "../../../src/testing/host/fake-di
 import type { Random } from "../../../src/testing/random.ts";
 import { type Facts, hex } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
-import { difference } from "./messages.ts";
-import { treeDifference } from "./replicas.ts";
 import { snapshotDifference } from "./snapshot-contents.ts";
 
 /** The file `lastCommitted` lags behind by this time at most, including the time to write it. */

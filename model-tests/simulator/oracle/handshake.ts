@@ -3,6 +3,8 @@
  * the ConnectRequest gets a session, and with which id, timeout and mode. A server may say
  * "expired" only if the session has ended, and must not accept a session that has.
  */
+
+import { difference, formatValue } from "../../../linearizability/server-rules/difference.ts";
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import {
   ConnectRequest,
@@ -12,7 +14,7 @@ import {
 import type { Server } from "../../../src/server/server.ts";
 import type { Call, Facts, Session } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
-import { difference, formatValue, unlessMalformed } from "./messages.ts";
+import { unlessMalformed } from "./messages.ts";
 
 /** The context of one connection: its server, and the parts of the oracle that it needs. */
 export interface ConnectionContext {

@@ -16,7 +16,12 @@ import {
 } from "../../../harness/requests/expected-writes.ts";
 import type { Request } from "../../../harness/wire/messages.ts";
 import { listsOwned } from "../../../linearizability/checker/zxid-check/answers/lists.ts";
-import { writeOf } from "../../../linearizability/checker/zxid-check/requests/model-writes.ts";
+import { writeOf } from "../../../linearizability/history/logged-writes.ts";
+import { difference, formatValue } from "../../../linearizability/server-rules/difference.ts";
+import {
+  checkLeaderTxn,
+  describeProposal,
+} from "../../../linearizability/server-rules/leader-txns.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -34,7 +39,6 @@ import {
   type Session,
   type Version,
 } from "./facts.ts";
-import { difference, formatValue } from "./messages.ts";
 
 /** The leader that proposes a txn. */
 export interface Proposer {
@@ -278,20 +282,17 @@ export class Ledger {
    * Judges a txn that no write request stands behind: the start or expiry of a session, the removal
    * of a container, or an error txn.
    */
-  #judgeLeaderTxn(txn: Txn, { tree, closedSessions }: Version, proposer: Proposer): Expectation {
-    const { verdict, config } = this.#facts;
+  #judgeLeaderTxn(txn: Txn, previous: Version, proposer: Proposer): Expectation {
+    const { verdict } = this.#facts;
+    const { tree } = previous;
     const { body, sessionId, zxid, time } = txn;
     const session = this.#facts.session(sessionId);
-    const proposes = () =>
-      `s${proposer.id} proposes ${formatValue(body)} for ${session} at ${hex(zxid)}`;
+    const proposes = () => describeProposal(txn, proposer.id);
 
     if (body.type === OpCode.error) return refused(tree, body.err);
+    checkLeaderTxn(txn, previous, proposer.process, verdict);
+
     if (body.type === OpCode.createSession) {
-      verdict.require(
-        "SessionIdsAreNew",
-        !tree.sessions.has(sessionId) && !closedSessions.has(sessionId),
-        proposes,
-      );
       const isGranted =
         session.timeoutsMs.length === 0 || session.timeoutsMs.includes(body.timeOut);
       verdict.require("HandshakeFollowsModel", isGranted, proposes);
@@ -303,13 +304,7 @@ export class Ledger {
         () => `${proposes()}, ${Math.ceil(earlyMs)} ms too early`,
       );
       return this.#close(txn, tree);
-    } else if (body.type === OpCode.deleteContainer) {
-      verdict.require(
-        "RemovalNotEarly",
-        tree.isRemovable(body.path, time, config.unusedContainerMs),
-        proposes,
-      );
-    } else {
+    } else if (body.type !== OpCode.deleteContainer) {
       verdict.require("TxnHasRequest", false, proposes);
     }
 

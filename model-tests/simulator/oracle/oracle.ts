@@ -1,10 +1,11 @@
 /**
  * The oracle judges a simulated run while it happens, so that the first failure is the cause and
- * not a consequence. rules.ts lists what it requires, and tolerated-errors.ts what it tolerates.
+ * not a consequence. rules.ts lists what it requires. The rules that real runs are checked against
+ * too, and the errors that are tolerated, are in linearizability/server-rules.
  *
  * This class intercepts what the servers do, and hands it to the parts that judge it: txns to the
  * `Ledger`, which keeps a reference tree for each zxid; the bytes of each client connection to a
- * `Conversation`; the disk of each server to `Files`; and its links and synchronizations to
+ * `Conversation`; the disk of each server to `Files`; and its synchronizations to
  * `Fallbacks`. It judges trees, leaders and log messages itself.
  *
  * An ensemble is "quiet" while it has no fault and all servers serve. It is "calm" when it has been
@@ -14,9 +15,21 @@
 import { REFINEMENT } from "../../../linearizability/refinement/actor.ts";
 import { before } from "../../../linearizability/refinement/intercept.ts";
 import { Refinement } from "../../../linearizability/refinement/refinement.ts";
+import {
+  codeOf,
+  reportsError,
+  reportsRepairedFile,
+} from "../../../linearizability/server-rules/complaints.ts";
+import { differenceAfter, treeDifference } from "../../../linearizability/server-rules/replicas.ts";
+import {
+  checkCommitPoint,
+  watchElectionRate,
+  watchLinks,
+} from "../../../linearizability/server-rules/replication.ts";
+import { SignsOfLife } from "../../../linearizability/server-rules/signs-of-life.ts";
+import { ErrorTolerance } from "../../../linearizability/server-rules/tolerated-errors.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
 import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
-import { isQuorum } from "../../../spec/quorum.ts";
 import {
   counterOf,
   epochOf,
@@ -40,23 +53,11 @@ import { Fallbacks } from "./fallbacks.ts";
 import { Files } from "./files.ts";
 import { Ledger } from "./ledger.ts";
 import { unlessMalformed } from "./messages.ts";
-import { monitoringDifference, nodeDifference, treeDifference } from "./replicas.ts";
+import { monitoringDifference } from "./monitoring.ts";
 import { Verdict } from "./rules.ts";
-import { SignsOfLife } from "./signs-of-life.ts";
-import { ErrorTolerance } from "./tolerated-errors.ts";
 
 /** For this time after a fault, a server may still act on what it has noticed. */
 const aftermathMsOf = ({ suspectAfterMs }: ServerConfig) => Math.max(1200, 2.4 * suspectAfterMs);
-
-/**
- * Log messages about something unreadable from another server. They also appear if two servers
- * answer each other's answers without end, because these run into the limit of the election port.
- */
-const UNREADABLE =
-  /unreadable packet|invalid data|invalid election message|configuration that cannot be read/;
-
-/** The peer chart's waits allow up to 17. A server that does not back off begins hundreds. */
-const MAX_ELECTIONS_PER_SECOND = 20;
 
 /** The bytes of a link that was held back arrive within this time after its release. */
 const RELEASE_MS = 100;
@@ -64,22 +65,8 @@ const RELEASE_MS = 100;
 /** A committed log of up to this many txns is read at each txn. */
 const SHORT_COMMITTED_LOG = 2;
 
-/** What stands for the code in the log messages that have none. */
-const CODE_IN_MESSAGE = /(?<=^the server stops: )\w+|digest mismatch$/;
-
 /** Warnings that a client's request can cause, even without a fault. */
 const ABOUT_A_REQUEST = /^a (client's|request was rejected|reconfig was rejected)|^client auth/i;
-
-/** The codes of the warnings with which a recovery fixes a file, or does without it. */
-const REPAIRED_FILES = [
-  "TORN_RECORD",
-  "SNAPSHOT_SKIPPED",
-  "SNAPSHOT_AHEAD_OF_LOG",
-  "TRUNC_BEYOND_LOG",
-  "EPOCH_RESTORED",
-  "LOG_NOT_WRITABLE",
-  "SET_ASIDE",
-];
 
 export interface OracleOptions extends Pick<Facts, "config" | "clock" | "addToTimeline"> {
   /** The ids of the first voters. */
@@ -110,9 +97,6 @@ interface Watched {
 
   /** How many large requests the server had refused at its last step. */
   largeRequestsRejected: number;
-
-  /** Whether the server was voting to replace its leader at its last step. */
-  preVotes: boolean;
 }
 
 /** What is known of one epoch. */
@@ -130,7 +114,10 @@ export class Oracle implements Facts {
   readonly clock: VirtualClock;
   readonly addToTimeline: Facts["addToTimeline"];
   readonly verdict = new Verdict();
-  readonly tolerance = new ErrorTolerance(this.verdict, () => this.clock.nowMs);
+  readonly tolerance = new ErrorTolerance(
+    () => this.clock.nowMs,
+    (name) => this.verdict.count(name),
+  );
   readonly ledger: Ledger;
   readonly signsOfLife = new SignsOfLife(this);
 
@@ -261,7 +248,7 @@ export class Oracle implements Facts {
   started(id: number, server: Server, disk: FakeDisk): void {
     if (this.#isStopped) return;
     if (!this.config.standalone) this.refinement.watch(server, disk);
-    this.#watchElectionRate(id, server);
+    watchElectionRate(server, this);
     if (!this.hasReferenceTree) return;
 
     const files = this.files.get(id) ?? new Files(this, this.ledger, id, disk);
@@ -274,11 +261,11 @@ export class Oracle implements Facts {
       lostLeaderMs: null,
       broadcast: null,
       largeRequestsRejected: 0,
-      preVotes: false,
     };
     this.#watched.set(id, watched);
     this.files.set(id, files);
     files.watch(server);
+    watchLinks(server, this);
 
     before(server.storage.log, "append", (zxid, entry) => {
       if (this.#groups) this.#loggers.set(zxid, [...(this.#loggers.get(zxid) ?? []), id]);
@@ -325,7 +312,7 @@ export class Oracle implements Facts {
     if (watched === undefined) return;
 
     this.#checkLargeRequests(id, watched);
-    this.#watchPreVote(watched);
+    this.signsOfLife.stepped(watched.server);
 
     const { server, mode: previousMode } = watched;
     const mode = server.view.mode();
@@ -333,7 +320,7 @@ export class Oracle implements Facts {
     // A leader without zxids steps down at the next write, which clients see as a fault.
     watched.broadcast = server.member.primary?.broadcast ?? watched.broadcast;
     if (previousMode === "leader" && watched.broadcast?.exhausted) this.disturbed();
-    if (mode === "leader" && this.config.reconfigEnabled) this.#checkCommitPoint(id, server);
+    if (mode === "leader" && this.config.reconfigEnabled) checkCommitPoint(server, this);
 
     if (previousMode !== null && previousMode !== "read-only") {
       this.#epoch(watched.epoch).workedMs[id] = this.clock.nowMs;
@@ -387,11 +374,9 @@ export class Oracle implements Facts {
   }
 
   /** Judges a message that a server has logged. */
-  logged(id: number, { level, message, data }: LogMessage): void {
-    const isUnreadable = UNREADABLE.test(`${message} ${data?.["reason"]}`);
-    const code = String(
-      isUnreadable ? "unreadable message" : (data?.["code"] ?? CODE_IN_MESSAGE.exec(message)?.[0]),
-    );
+  logged(id: number, logMessage: LogMessage): void {
+    const { level, message, data } = logMessage;
+    const code = codeOf(logMessage);
 
     if (code === "PURGE" && !this.#isStopped) {
       this.files.get(id)!.purges(data!["files"] as string[]);
@@ -422,11 +407,9 @@ export class Oracle implements Facts {
       this.isCalm && this.clock.nowMs > aftermathMsOf(this.config) && !this.#isStopped;
     const isNeedless = level === "warn" && isSettled && !ABOUT_A_REQUEST.test(message);
     const isComplaint =
-      level === "error" ||
-      isUnreadable ||
+      reportsError(logMessage) ||
       isNeedless ||
-      (REPAIRED_FILES.includes(code) && !this.#isStopped) ||
-      message.startsWith("an event that its chart");
+      (reportsRepairedFile(logMessage) && !this.#isStopped);
 
     if (this.quietSinceMs > this.clock.nowMs) this.tolerance.record(id, "fault in the ensemble");
     this.verdict.require("NoComplaint", !isComplaint || this.tolerance.allows(id, code), () => {
@@ -510,19 +493,6 @@ export class Oracle implements Facts {
     return end;
   };
 
-  /** Notices when a server begins to vote for the replacement of its leader. */
-  #watchPreVote(watched: Watched): void {
-    const { server, mode, epoch, preVotes: hasPreVoted } = watched;
-    watched.preVotes = server.member.suspicion.chart.hasTag("preVotes");
-    if (!watched.preVotes) return;
-
-    this.signsOfLife.lastPreVoteMs = this.clock.nowMs;
-    if (hasPreVoted || mode === null || mode === "read-only") return;
-
-    const isReplaced = [...this.#epochs.keys()].some((later) => later > epoch);
-    if (!isReplaced) this.signsOfLife.preVoted(server);
-  }
-
   /** If the server has just refused a large request, there must have been no room for it. */
   #checkLargeRequests(id: number, watched: Watched): void {
     const { largeRequestsRejected } = watched.server.counters;
@@ -549,27 +519,6 @@ export class Oracle implements Facts {
         () => `s${id} has other bytes in its memory of ${hex(zxid)}`,
       );
     }
-  }
-
-  /** Counts the elections that a process has begun within the last second. */
-  #watchElectionRate(id: number, { trace }: Server): void {
-    let begunMs: readonly number[] = [];
-    let wasLooking = false;
-
-    trace.watchers.add((chart, state) => {
-      if (chart !== "peer") return;
-      const hasBegun = !wasLooking && state.startsWith("looking");
-      wasLooking = state.startsWith("looking");
-      if (!hasBegun) return;
-
-      const { nowMs } = this.clock;
-      begunMs = [...begunMs.filter((atMs) => atMs > nowMs - 1000), nowMs];
-      this.verdict.require(
-        "NoElectionStorm",
-        begunMs.length <= MAX_ELECTIONS_PER_SECOND,
-        () => `s${id} has begun ${begunMs.length} within ${Math.ceil(nowMs - begunMs[0]!)} ms`,
-      );
-    });
   }
 
   /**
@@ -603,22 +552,6 @@ export class Oracle implements Facts {
         () => `the servers ${electors.join(", ")} elect s${self} after ${hex(reconfig.zxid)}`,
       );
     });
-  }
-
-  /** When the quorum changes, a txn can become committed without a new acknowledgement. */
-  #checkCommitPoint(id: number, { member }: Server): void {
-    const broadcast = member.primary?.broadcast;
-    if (broadcast === undefined || broadcast.outstandingCount === 0) return;
-
-    const acked = new Map(broadcast.state.ackedUpTo);
-    const hasQuorum = (zxid: Zxid) =>
-      isQuorum(broadcast.quorum, (voter) => (acked.get(voter) ?? -1) >= zxid);
-    const reached = Math.max(-1, ...[...acked.values()].filter(hasQuorum)) as Zxid;
-    this.verdict.require(
-      "CommitNotLate",
-      reached <= broadcast.lastCommitted || broadcast.isBehind,
-      () => `s${id} has not committed ${hex(reached)}`,
-    );
   }
 
   /** The leader `id` commits one of its own proposals. */
@@ -744,7 +677,8 @@ export class Oracle implements Facts {
   }
 
   /** Compares a server's digest, and the node that a txn has changed, with the reference tree. */
-  #applied(id: number, { database }: Server, { zxid, body, digest }: Txn): void {
+  #applied(id: number, { database }: Server, txn: Txn): void {
+    const { zxid, digest } = txn;
     const version = this.ledger.at(zxid);
     if (version === undefined || this.hasWrongTree(id)) return;
 
@@ -753,7 +687,7 @@ export class Oracle implements Facts {
         ? null
         : (treeDifference(database, version.tree) ??
           "all nodes are right, and the digest in the txn is not theirs");
-    if ("path" in body) wrong ??= nodeDifference(database, version.tree, body.path);
+    wrong ??= differenceAfter(database, version.tree, txn);
 
     this.verdict.require(
       "TreeFollowsModel",

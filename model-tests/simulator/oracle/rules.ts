@@ -4,9 +4,11 @@
  * every txn. A run counts how often it has evaluated each rule, so that a search can report rules
  * that never applied.
  */
+import { describeBreach, SERVER_RULES } from "../../../linearizability/server-rules/rules.ts";
 
 /** Each rule by name, with the sentence that the message of its violation begins with. */
 export const RULES = {
+  ...SERVER_RULES,
   TxnHasRequest:
     "A txn is of a request that its server has received, " +
     "or of a kind that a leader makes by itself.",
@@ -14,7 +16,6 @@ export const RULES = {
   AnswerFollowsModel: "An answer is that of the reference tree at the answer's zxid.",
   EventsFollowModel:
     "A connection gets exactly the events of its watches, in order, and before any later answer.",
-  TreeFollowsModel: "A server's tree is the reference tree at its zxid.",
   MonitoringFollowsModel:
     "The four-letter words show the nodes, sessions and watches of the reference tree, " +
     "and the probes show whether a server serves.",
@@ -33,27 +34,19 @@ export const RULES = {
   OnlyVotersPropose: "A leader makes no txn after the reconfig that takes its vote.",
   NewVotersElect:
     "A server that has logged a reconfig wins an election only with a quorum of the new voters.",
-  CommitNotLate:
-    "A leader commits a txn in the step in which a quorum has acknowledged it, if there is time.",
   GroupsDecide: "With groups, a leader has a weight, and commits only what a quorum has logged.",
   EnsemblesStayApart: "A wrong address neither ends a server of another ensemble, nor changes it.",
   LargeRequestsFit:
     "A server takes no request above largeRequestMaxBytes, and refuses none while all fit.",
   HandshakeFollowsModel:
     "A client gets the session, timeout and mode that its request and the settings decide.",
-  SessionIdsAreNew: "No session is opened twice.",
   ExpiredOnlyIfClosed:
     "A client is told that its session has expired only if the session has ended.",
-  ExpiryNotEarly:
-    "A session expires only a whole timeout after its client's last answered request.",
   ExpiryNotLate:
     "Without faults, a silent session expires within its timeout, the margin and two ticks.",
   TimeoutIsKept: "A session lives for the timeout that a server has granted, whatever comes later.",
   ConnectedMeansAlive:
     "No answer lets the owner of an ephemeral node believe in a session that has expired.",
-  RemovalNotEarly:
-    "A leader removes only empty containers that were used, " +
-    "and empty nodes whose time to live is over.",
   RemovalNotLate: "Without faults, such a node is removed at the next check.",
   AnswerNotLate: "Without faults, every request is answered promptly.",
   EventNotLate: "Without faults, an event is sent as soon as its txn is applied.",
@@ -62,7 +55,6 @@ export const RULES = {
   StopFailsNoRequest:
     "Without other faults, a server that is stopped answers all requests that it has received.",
   Calm: "Without faults, no voter stops serving.",
-  NoElectionStorm: "Whatever ends its roles, a server begins only a few elections per second.",
   LeaderlessServerLetsGo:
     "A voter that knows that it has no leader keeps its clients for a second at most.",
   Progress: "A quorum that works takes writes, and after the faults all servers serve.",
@@ -80,15 +72,11 @@ export const RULES = {
     "Without other faults, a server whose tree differs from a quorum's gets a right one.",
   TreeIsSentOnlyIfNeeded:
     "A learner gets a whole tree only if its master cannot send the txns that it lacks.",
-  NoPacketIsRejected: "No server drops a link because of a packet from a server of its ensemble.",
   HungDiskIsReported: "A server logs an error if a txn has waited for its disk for seconds.",
   MarksAreTrue:
     "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
   RestoreBeginsAnew:
     "A backup restores the committed tree, and old clients are told that their sessions are gone.",
-  NoComplaint:
-    "No server reports an error or an unreadable message, warns without a fault, " +
-    "fixes a file that no fault has harmed, ends by itself or fails an assertion.",
 } as const;
 export type Rule = keyof typeof RULES;
 
@@ -112,7 +100,7 @@ export class Verdict {
    */
   require(rule: Rule, holds: boolean, facts: () => string): boolean {
     this.count(rule);
-    if (!holds) this.fail(rule, `${RULES[rule]} But ${facts()}.`);
+    if (!holds) this.fail(rule, describeBreach(RULES[rule], facts()));
     return holds;
   }
 

@@ -7,6 +7,8 @@
  */
 import { gunzipSync } from "node:zlib";
 import { textOf } from "../../../harness/requests/expected-writes.ts";
+import { difference } from "../../../linearizability/server-rules/difference.ts";
+import { storedOwner } from "../../../linearizability/server-rules/replicas.ts";
 import type { ModelNode } from "../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
 import { buffer, long, sessionId } from "../../../src/common/protocol/jute/fields.ts";
@@ -22,8 +24,7 @@ import {
 import { OPEN_ACL_KEY } from "../../../src/server/tree/acl/acl-cache.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import { hex, type Version } from "./facts.ts";
-import { difference, unlessMalformed } from "./messages.ts";
-import { storedOwner } from "./replicas.ts";
+import { unlessMalformed } from "./messages.ts";
 
 interface StoredNode extends RecordOf<typeof StatPersisted> {
   readonly data: string | null;

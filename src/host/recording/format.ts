@@ -1,6 +1,7 @@
 /**
- * The file in which a server records its inputs, so that `npm run replay` can run it again
- * (docs/replay.md). The file is a series of frames: a `Header`, and then one for each turn.
+ * The file in which a server records its inputs, so that the checker and `npm run replay` can run
+ * it again (docs/replay.md). The file is a series of frames: a `Header`, and then one for each
+ * turn.
  *
  *     | length: 4 bytes | CRC-32 of the length | CRC-32 of the value | value, by v8.serialize |
  *
@@ -14,7 +15,7 @@ import type { ServerConfig } from "../../server/config/config.ts";
 import type { LostLog } from "../../server/persistence/storage-facts.ts";
 import type { ServerOptions } from "../../server/server.ts";
 
-export const RECORDING_FORMAT = "zoetrope-recording 1";
+export const RECORDING_FORMAT = "zoetrope-recording 2";
 export const RECORDING_SUFFIX = ".recording";
 export const FRAME_HEAD_BYTES = 12;
 
@@ -32,6 +33,12 @@ export interface Header extends Pick<ServerOptions, "configurationHistory"> {
   readonly lostLog: LostLog["damage"] | undefined;
   readonly isAudited: boolean;
   readonly isTraced: boolean;
+
+  /**
+   * The time at which the server's monotonic clock was 0: in ms since 1970, and on the monotonic
+   * clock that all processes of the machine share.
+   */
+  readonly clockZero: { readonly wallMs: number; readonly machineMs: number };
 
   /** Those of the constructor. */
   readonly readings: Readings;
@@ -55,6 +62,9 @@ export interface RecordedTurn {
   readonly atMs: number;
   readonly steps: readonly RecordedStep[];
   readonly effects: readonly Effect[];
+
+  /** The states that the peer chart has entered, for a fault that waits for one of them. */
+  readonly entered: readonly string[];
 
   /** Set if the last step has thrown. The effects have then not been performed. */
   readonly error?: string;

@@ -1,6 +1,6 @@
 /**
- * Records a server for `npm run replay`, if `zoetrope.recordingDir` is set. Otherwise none of this
- * runs. A recording has the data and the credentials of all clients, so it is only for tests.
+ * Records a server so that it can be replayed, if `zoetrope.recordingDir` is set. Otherwise none of
+ * this runs. A recording has the data and the credentials of all clients, so it is only for tests.
  *
  * Each turn is written before the host performs its effects. So nothing leaves the process that the
  * recording lacks, even if the process is killed. The event loop waits for that write, which goes
@@ -40,6 +40,9 @@ class Recorder {
   /** Those of the running step; null between steps, when monitors read the sources too. */
   #readings: Readings | null = null;
 
+  /** The states that the peer chart has entered in this turn. */
+  #entered: string[] = [];
+
   #listings = 0;
 
   constructor(options: ServerOptions, file: RecordingFile) {
@@ -54,6 +57,7 @@ class Recorder {
     file.write(headerOf(options, readings));
     this.#recordInputs();
     this.#recordActions();
+    this.#recordStates();
   }
 
   readonly #read: Read = (source, real) => {
@@ -111,6 +115,15 @@ class Recorder {
     }
   }
 
+  #recordStates(): void {
+    let previous = "";
+    this.server.trace.watchers.add((chart, state) => {
+      if (chart !== "peer" || state === previous) return;
+      this.#entered.push(state);
+      previous = state;
+    });
+  }
+
   #recordListings({ listDataFiles }: ServerOptions["host"]) {
     return (done: () => void): void => {
       // The AdminServer asks between steps, and its callback does not enter the server.
@@ -122,8 +135,9 @@ class Recorder {
   }
 
   #endTurn(outcome: Pick<RecordedTurn, "effects" | "error">): void {
-    this.#file.write({ atMs: machineMs(), steps: this.#steps, ...outcome });
+    this.#file.write({ atMs: wallMs(), steps: this.#steps, entered: this.#entered, ...outcome });
     this.#steps = [];
+    this.#entered = [];
   }
 }
 
@@ -139,12 +153,22 @@ function headerOf(options: ServerOptions, readings: Readings): Header {
     lostLog: options.lostLog?.damage,
     isAudited: options.audited !== undefined,
     isTraced: options.traced !== undefined,
+    clockZero: { wallMs: performance.timeOrigin, machineMs: machineMsAtZero() },
     readings,
   };
 }
 
-/** Unlike the wall clock, this time does not jump, so it orders the turns of all servers. */
-const machineMs = (): number => performance.timeOrigin + performance.now();
+/** In ms since 1970. Unlike `Date.now`, it does not jump when the machine's clock is set. */
+const wallMs = (): number => performance.timeOrigin + performance.now();
+
+/**
+ * `performance.now` is `hrtime` minus a constant. The time between two readings can only make that
+ * constant seem larger, so the least of several results is the best.
+ */
+function machineMsAtZero(): number {
+  const measure = () => -performance.now() + Number(process.hrtime.bigint()) / 1e6;
+  return Math.min(...Array.from({ length: 20 }, measure));
+}
 
 const copyIfBuffer = (value: unknown) => (Buffer.isBuffer(value) ? Buffer.from(value) : value);
 
@@ -172,7 +196,7 @@ class RecordingFile {
   #fd: number | null = null;
 
   constructor(directory: string, logger: Logger) {
-    this.#path = join(directory, `${Math.round(machineMs())}${RECORDING_SUFFIX}`);
+    this.#path = join(directory, `${Math.round(wallMs())}${RECORDING_SUFFIX}`);
     this.#logger = logger;
 
     const message =

@@ -6,6 +6,9 @@
 import type { AuthProvider } from "../../server/config/security/auth-providers.ts";
 import type { ServerOptions } from "../../server/server.ts";
 
+export const MONOTONIC_CLOCK = "monotonic clock";
+export const WALL_CLOCK = "wall clock";
+
 /** Returns the result of a source. `real` asks the world. */
 export type Read = <T>(source: string, real: () => T) => T;
 
@@ -29,8 +32,8 @@ export function readingThrough(options: ServerOptions, read: Read): ServerOption
     ...options,
     config: { ...config, authProviders: new Map(providers.map((it) => [it.scheme, it])) },
     environment: {
-      monotonicMs: source("monotonic clock", environment.monotonicMs),
-      wallMs: source("wall clock", environment.wallMs),
+      monotonicMs: source(MONOTONIC_CLOCK, environment.monotonicMs),
+      wallMs: source(WALL_CLOCK, environment.wallMs),
       random: source("random number", environment.random),
     },
     stopwatch: source("stop watch", stopwatch),

@@ -15,9 +15,10 @@ import type {
 import type { SessionId } from "../../../../spec/vocabulary.ts";
 import type { Txn } from "../../../../src/common/protocol/txn.ts";
 import type { KeeperOperation, StatRecord } from "../../../history/format.ts";
+import { writeOf } from "../../../history/logged-writes.ts";
 import type { Extra, Operations } from "../../../history/operations.ts";
 import { describeDifference, quote } from "../../findings/describe.ts";
-import { subRequest, writeOf } from "../requests/model-writes.ts";
+import { subRequest } from "../requests/model-writes.ts";
 import { isOrderedError } from "../timeline/timeline.ts";
 import { sameNames } from "./lists.ts";
 import type { Difference } from "./uncertain-znodes.ts";

@@ -24,6 +24,7 @@ import { ErrorCode, errorName } from "../../../../src/common/protocol/error-code
 import { OpCode, opName, Perms } from "../../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../../src/common/protocol/txn.ts";
 import type { History } from "../../../history/history.ts";
+import { writeOf } from "../../../history/logged-writes.ts";
 import {
   Outcome as Ended,
   isOfKeeper,
@@ -38,7 +39,7 @@ import { clientsRequest } from "../../findings/phrases.ts";
 import type { Findings } from "../../findings/violation.ts";
 import { effectsOf } from "../requests/effects.ts";
 import { isForLogins, type Logins } from "../requests/logins.ts";
-import { isFailedMulti, requestOf, writeOf } from "../requests/model-writes.ts";
+import { isFailedMulti, requestOf } from "../requests/model-writes.ts";
 import { writesTo } from "../timeline/path-history.ts";
 import { BEYOND_MODEL, Fate, type Timeline } from "../timeline/timeline.ts";
 import type { WatchedChanges } from "../watches/watched-changes.ts";

@@ -15,12 +15,13 @@ import { ErrorCode, errorName } from "../../../../src/common/protocol/error-code
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import { MOVE_CXID } from "../../../../src/common/protocol/txn.ts";
 import type { History } from "../../../history/history.ts";
+import { writeOf } from "../../../history/logged-writes.ts";
 import { isWrite, Op, Outcome } from "../../../history/operations.ts";
 import { hex } from "../../findings/describe.ts";
 import { clientDid, request } from "../../findings/phrases.ts";
 import type { Findings } from "../../findings/violation.ts";
 import { describeTxn, type MergedLog } from "../logs/merged-log.ts";
-import { mayCause, writeOf } from "../requests/model-writes.ts";
+import { mayCause } from "../requests/model-writes.ts";
 import { duplicateZxid } from "./duplicate-zxid.ts";
 import { BEYOND_MODEL, Fate, isOrderedError, type Timeline } from "./timeline.ts";
 import { UncertainState } from "./uncertain-state.ts";

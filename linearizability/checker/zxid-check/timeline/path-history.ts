@@ -7,9 +7,10 @@
 import type { SubWrite, Write } from "../../../../spec/models/znode-tree.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../../history/history.ts";
+import { writeOf } from "../../../history/logged-writes.ts";
 import { Op, Outcome } from "../../../history/operations.ts";
 import { type Effect, effectsOf, withoutNumber } from "../requests/effects.ts";
-import { requestOf, writeOf } from "../requests/model-writes.ts";
+import { requestOf } from "../requests/model-writes.ts";
 import type { Timeline } from "./timeline.ts";
 
 /** One write to the znode. */

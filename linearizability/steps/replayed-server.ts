@@ -4,20 +4,26 @@ import { diskDirs } from "../../src/host/disk/disk.ts";
 import { cryptography, environment } from "../../src/host/environment.ts";
 import { hostFacts } from "../../src/host/host-facts.ts";
 import type { Header, Readings, RecordedStep } from "../../src/host/recording/format.ts";
-import { type Read, readingThrough } from "../../src/host/recording/sources.ts";
+import {
+  MONOTONIC_CLOCK,
+  type Read,
+  readingThrough,
+  WALL_CLOCK,
+} from "../../src/host/recording/sources.ts";
 import { Server } from "../../src/server/server.ts";
 
 const ignore = (): void => {};
 
 export class ReplayedServer {
-  readonly #server: Server;
+  readonly server: Server;
   readonly #listings: (() => void)[] = [];
 
   /** The readings of the running step that the server has not taken yet. */
   #readings: Readings;
   readonly #latest = new Map<string, unknown>();
 
-  constructor(header: Header) {
+  /** @param traced receives the lines of a trace, even if the recorded server wrote none */
+  constructor(header: Header, traced?: (line: string) => void) {
     const { config, authSchemes, configurationHistory, lostLog } = header;
     const providers = authSchemes.map((scheme) => ({ scheme, authenticate: () => [] }));
     const host = hostFacts(diskDirs(config.dataDir, config.dataLogDir), ignore);
@@ -31,11 +37,15 @@ export class ReplayedServer {
       lostLog: lostLog && { damage: lostLog, givenUp: ignore },
       ...(configurationHistory && { configurationHistory }),
       ...(header.isAudited && { audited: ignore }),
-      ...(header.isTraced && { traced: ignore }),
+      ...((header.isTraced || traced) && { traced: traced ?? ignore }),
     };
 
+    // The first line of a trace needs the wall clock, which the recorded server may not have read.
+    const [startedMs = 0] = (header.readings[MONOTONIC_CLOCK] ?? []) as number[];
+    this.#latest.set(WALL_CLOCK, header.clockZero.wallMs + startedMs);
+
     this.#readings = header.readings;
-    this.#server = new Server(readingThrough(options, this.#read));
+    this.server = new Server(readingThrough(options, this.#read));
   }
 
   /**
@@ -57,13 +67,13 @@ export class ReplayedServer {
 
     if (input.type === "FILES_LISTED") return this.#listings[input.call]?.();
     if (input.type === "ACTION") {
-      return (this.#server.actions[input.name] as (...args: unknown[]) => void)(...input.args);
+      return (this.server.actions[input.name] as (...args: unknown[]) => void)(...input.args);
     }
 
     // biome-ignore lint/suspicious/noDebugger: this is what --inspect is for.
     if (pauses) debugger;
 
     // Step into this call, or set a breakpoint and resume.
-    this.#server.step(input, effects);
+    this.server.step(input, effects);
   }
 }

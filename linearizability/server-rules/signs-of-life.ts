@@ -1,6 +1,6 @@
 /**
- * The part of the simulator's oracle that knows which answers a leader must respect when it expires
- * a session. A client that gets an answer may rely on its whole timeout from its request on.
+ * Knows which answers a leader must respect when it expires a session, for the rule ExpiryNotEarly.
+ * A client that gets an answer may rely on its whole timeout from its request on.
  *
  * Under faults that cannot hold for every answer, here or in Apache ZooKeeper: a follower that is
  * cut off answers readers of whom its leader never learns. So an answer counts in three cases:
@@ -10,15 +10,13 @@
  * 3. A server of an earlier epoch has given it, less than syncLimit after the fault for which that
  *    epoch's leader was voted out. Apache would not have had a new leader by then.
  *
- * The oracle looks at the network, the roles and the pre-votes, and never at the reports
- * themselves.
+ * This looks at the links, the roles and the pre-votes, and never at the reports themselves.
  */
-import type { ServerConfig } from "../../../src/server/config/config.ts";
-import type { Server } from "../../../src/server/server.ts";
-import type { VirtualClock } from "../../../src/testing/host/clock.ts";
+import type { ServerConfig } from "../../src/server/config/config.ts";
+import type { Server } from "../../src/server/server.ts";
 
 /** One term of a server as a leader or a learner: the object that the server has for that role. */
-type Role = object;
+export type Role = object;
 
 /** An answer that a client has received. */
 export interface SignOfLife {
@@ -45,10 +43,12 @@ interface PreVote {
   readonly laterRoles: Set<Role>;
 }
 
-/** The part of the oracle's `Facts` that is needed here. */
+export type Timing = Pick<ServerConfig, "tickTimeMs" | "syncLimitTicks" | "suspectAfterMs">;
+
+/** What is needed of a simulated or a real run. */
 interface Run {
-  readonly config: ServerConfig;
-  readonly clock: VirtualClock;
+  readonly config: Timing;
+  readonly clock: { readonly nowMs: number };
   readonly drift: number;
 }
 
@@ -63,6 +63,12 @@ export class SignsOfLife {
 
   readonly #preVotes: PreVote[] = [];
 
+  /** The processes that were pre-voting at their last step. */
+  readonly #preVoting = new WeakSet<Server>();
+
+  /** The newest epoch in which any server has served. */
+  #latestEpoch = 0;
+
   /** When a server was last pre-voting. Sessions may live for syncLimit longer after that. */
   lastPreVoteMs = Number.NEGATIVE_INFINITY;
 
@@ -75,8 +81,29 @@ export class SignsOfLife {
     return { arrivedMs, role: roleOf(server), epoch: server.member.peer.context.currentEpoch };
   }
 
+  /** To be called after each step of a server. */
+  stepped(server: Server): void {
+    const { peer, suspicion } = server.member;
+    const role = roleOf(server);
+    const epoch = peer.context.currentEpoch;
+
+    if (role !== null) {
+      this.#latestEpoch = Math.max(this.#latestEpoch, epoch);
+      for (const preVote of this.#preVotes) {
+        if (preVote.server === server && preVote.epoch < epoch) preVote.laterRoles.add(role);
+      }
+    }
+
+    const hasPreVoted = this.#preVoting.delete(server);
+    if (!suspicion.chart.hasTag("preVotes")) return;
+
+    this.#preVoting.add(server);
+    this.lastPreVoteMs = this.#run.clock.nowMs;
+    if (!hasPreVoted && role !== null && epoch === this.#latestEpoch) this.#preVoted(server);
+  }
+
   /** A serving server begins to pre-vote against a leader that is not replaced yet. */
-  preVoted(server: Server): void {
+  #preVoted(server: Server): void {
     const { clock, config, drift } = this.#run;
     const syncLimitMs = config.syncLimitTicks * config.tickTimeMs;
 
@@ -90,7 +117,7 @@ export class SignsOfLife {
   }
 
   /**
-   * To be called for each running server, several times per tick.
+   * To be called for each simulated server, several times per tick.
    * @param master the server that it learns from, if both run and nothing delays the packets that
    * it sends there; otherwise null
    */
@@ -98,11 +125,6 @@ export class SignsOfLife {
     const { clock, config } = this.#run;
     const role = roleOf(server);
     if (role === null) return;
-
-    const epoch = server.member.peer.context.currentEpoch;
-    for (const preVote of this.#preVotes) {
-      if (preVote.server === server && preVote.epoch < epoch) preVote.laterRoles.add(role);
-    }
 
     // The master may have ended its role, or dropped the learner, without the learner knowing it.
     const learners = master?.member.learnerMaster?.views() ?? [];
@@ -115,9 +137,14 @@ export class SignsOfLife {
     this.#worksSinceMs.set(role, sinceMs);
     if (clock.nowMs - sinceMs < config.tickTimeMs) return;
 
+    this.reached(master, role, clock.nowMs);
+  }
+
+  /** The master has received all that the learner in this role has sent until `untilMs`. */
+  reached(master: Server, role: Role, untilMs: number): void {
     // A follower passes on the reports of its observers, so their contacts travel with its own.
     const contacts = this.#contactsOf(roleOf(master));
-    contacts.set(role, clock.nowMs);
+    contacts.set(role, untilMs);
     for (const [observer, atMs] of this.#contactsOf(role)) contacts.set(observer, atMs);
   }
 
@@ -156,7 +183,7 @@ export class SignsOfLife {
 }
 
 /** The role in which the server serves; null if it has none. */
-function roleOf({ member }: Server): Role | null {
+export function roleOf({ member }: Server): Role | null {
   const { learner } = member.roles;
   return member.primary ?? (learner?.broadcast ? learner : null);
 }

@@ -1,61 +1,10 @@
-/**
- * Compares a simulated server with the reference tree (spec/models): its znodes and sessions, and
- * its answers to the four-letter words. Each function describes the first difference, or returns
- * null if there is none.
- */
-
-import { textOf } from "../../../harness/requests/expected-writes.ts";
-import type { ModelNode, ZnodeTree } from "../../../spec/models/znode-tree.ts";
+import { difference } from "../../../linearizability/server-rules/difference.ts";
 import { formatSessionId } from "../../../spec/vocabulary.ts";
 import { FourLetterWords } from "../../../src/server/admin/four-letter-words.ts";
 import type { Server } from "../../../src/server/server.ts";
-import { CONFIG_PATH, type Database } from "../../../src/server/tree/database.ts";
-import { CONTAINER_OWNER, ttlOwner } from "../../../src/server/tree/ephemeral-owner.ts";
+import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import type { Conversation } from "./conversation.ts";
 import { hex, type Version } from "./facts.ts";
-import { difference } from "./messages.ts";
-
-/** The node that the operation "wrong tree" changes. The clients of such a run leave it alone. */
-export const SPOILED_PATH = "/zookeeper";
-
-/** Compares one znode. The configuration is skipped, because each server writes its own. */
-export function nodeDifference({ tree }: Database, model: ZnodeTree, path: string): string | null {
-  const node = tree.get(path);
-  const expected = model.nodes.get(path);
-  if (path === CONFIG_PATH || node === expected) return null;
-  if (node === undefined || expected === undefined) {
-    return `${path} ${expected ? "is missing" : "exists"}`;
-  }
-
-  const found = Object.assign(tree.stat(node), {
-    data: textOf(tree.data(node)),
-    acl: tree.acl(node),
-    children: tree.numChildren(node),
-    owner: tree.ephemeralOwner(node),
-  });
-  const wrong = difference(found, {
-    ...expected,
-    children: expected.children.size,
-    owner: storedOwner(expected),
-  });
-  return wrong && `of ${path}, ${wrong}`;
-}
-
-/** Compares all znodes of the model, and the sessions with their ephemeral nodes. */
-export function treeDifference(database: Database, model: ZnodeTree): string | null {
-  for (const path of model.nodes.keys()) {
-    const wrong = nodeDifference(database, model, path);
-    if (wrong !== null) return wrong;
-  }
-
-  const owned = (tree: Database | ZnodeTree) => ({
-    sessions: [...tree.sessions].map(
-      ([id, timeoutMs]) => `${formatSessionId(id)} (${timeoutMs} ms)`,
-    ),
-    ephemerals: [...tree.sessions.keys()].flatMap((id) => tree.ephemeralsOf(id)),
-  });
-  return difference(owned(database), owned(model));
-}
 
 /**
  * Compares the four-letter words of a server that has answered every request. `conversations` are
@@ -137,10 +86,4 @@ export function monitoringDifference(
       ),
     },
   );
-}
-
-/** The `ephemeralOwner` that a server stores: a session, or a code for containers and TTLs. */
-export function storedOwner({ owner }: ModelNode): bigint {
-  if (owner === null || typeof owner === "bigint") return owner ?? 0n;
-  return owner === "container" ? CONTAINER_OWNER : ttlOwner(owner.ttlMs);
 }

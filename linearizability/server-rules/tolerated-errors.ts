@@ -1,11 +1,10 @@
 /**
- * The errors that the simulator's oracle tolerates, each with the fault that explains it. For
+ * The errors that the rule NoComplaint tolerates, each with the fault that explains it. For
  * example, a server may log EIO shortly after its disk has failed. An error is tolerated only at
  * the server that had the fault, and only for a limited time.
  *
  * docs/evidence/simulator.md lists where the rules themselves allow more than one outcome.
  */
-import type { Verdict } from "./rules.ts";
 
 /** What has happened to a server. */
 export type Cause =
@@ -93,14 +92,15 @@ export const toleratedErrorName = ({ code, cause }: ToleratedError): string =>
 
 /** Remembers what has happened to each server, and decides whether that explains an error. */
 export class ErrorTolerance {
-  readonly #verdict: Verdict;
+  readonly #count: (name: string) => void;
   readonly #nowMs: () => number;
 
   /** Until when a cause lasts, by server and cause. */
   readonly #untilMs = new Map<string, number>();
 
-  constructor(verdict: Verdict, nowMs: () => number) {
-    this.#verdict = verdict;
+  /** @param count is told of each error that is tolerated */
+  constructor(nowMs: () => number, count: (name: string) => void = () => {}) {
+    this.#count = count;
     this.#nowMs = nowMs;
   }
 
@@ -119,7 +119,7 @@ export class ErrorTolerance {
     const tolerated = TOLERATED_ERRORS.find(
       (candidate) => candidate.code === code && isValid(candidate),
     );
-    if (tolerated !== undefined) this.#verdict.count(toleratedErrorName(tolerated));
+    if (tolerated !== undefined) this.#count(toleratedErrorName(tolerated));
     return tolerated !== undefined;
   }
 }

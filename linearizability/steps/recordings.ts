@@ -3,7 +3,6 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { RECORDINGS } from "../../harness/processes/cluster.ts";
-import { type RunFolder, serverPath } from "../../linearizability/history/run-folder.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import {
   decodeValue,
@@ -13,6 +12,7 @@ import {
   RECORDING_SUFFIX,
   type RecordedTurn,
 } from "../../src/host/recording/format.ts";
+import { type RunFolder, serverPath } from "../history/run-folder.ts";
 
 /** The recording of one process of a server. */
 export interface RecordedProcess {

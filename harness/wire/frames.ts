@@ -3,7 +3,7 @@
  * in four bytes. The oracle does not use the server's decoder for this: that decoder is under
  * test, and its frames stay valid only for a short time.
  */
-import { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
+import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 
 const LENGTH_BYTES = 4;
 

@@ -1,0 +1,80 @@
+/**
+ * A recording can be replayed only by the code that made it. So each fault run keeps the compiled
+ * modules of its servers, under the fingerprint that its manifest names.
+ *
+ * They are kept in the user's cache, and not in the run's folder. Otherwise checking a run from
+ * somebody else would execute that person's code.
+ */
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { join } from "node:path";
+import { sort } from "d3-array";
+import { fingerprintOf, SERVER_FOLDERS } from "./build-fingerprint.ts";
+import { inCheckout } from "./checkout.ts";
+import { CACHE } from "./processes/installed.ts";
+
+const BUILDS = join(CACHE, "builds");
+
+/** A build takes about 10 MB. Those that were used last are kept. */
+const MAX_BUILDS = 30;
+
+/** This file is written last, so a folder without it is incomplete. */
+const COMPLETE = "complete";
+
+const FINGERPRINT = /^[0-9a-f]{16}$/;
+
+/** The modules of the tools that replay a run. */
+const TOOL_FOLDERS = ["harness", "linearizability", "model-tests", "scripts"];
+
+/** Keeps the servers' modules of a folder such as `build`, and returns their fingerprint. */
+export function keepBuild(build: string): string {
+  const fingerprint = fingerprintOf(build);
+  const folder = join(BUILDS, fingerprint);
+
+  if (!existsSync(join(folder, COMPLETE))) {
+    mkdirSync(folder, { recursive: true });
+    copyFolders(SERVER_FOLDERS, build, folder);
+    writeFileSync(join(folder, COMPLETE), "");
+  }
+  utimesSync(folder, new Date(), new Date());
+
+  const kept = readdirSync(BUILDS).map((name) => join(BUILDS, name));
+  const usedMs = (path: string) => statSync(path, { throwIfNoEntry: false })?.mtimeMs ?? 0;
+  for (const old of sort(kept, usedMs).slice(0, -MAX_BUILDS)) {
+    rmSync(old, { recursive: true, force: true });
+  }
+  return fingerprint;
+}
+
+/** A folder like `build`. Disposing it removes it, unless it is the checkout's own. */
+export interface Modules extends Disposable {
+  readonly folder: string;
+}
+
+/** This checkout's tools with the servers of that build; null if that build is not kept. */
+export function toolsWithBuild(fingerprint: string): Modules | null {
+  const own = inCheckout("build");
+  if (fingerprintOf(own) === fingerprint) return { folder: own, [Symbol.dispose]: () => {} };
+
+  const kept = join(BUILDS, fingerprint);
+  if (!FINGERPRINT.test(fingerprint) || !existsSync(join(kept, COMPLETE))) return null;
+
+  // Inside the checkout, the modules find its packages and its other files.
+  const folder = mkdtempSync(join(own, "recorded-"));
+  copyFolders(SERVER_FOLDERS, kept, folder);
+  copyFolders(TOOL_FOLDERS, own, folder);
+  return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) };
+}
+
+function copyFolders(names: readonly string[], from: string, to: string): void {
+  for (const name of names) cpSync(join(from, name), join(to, name), { recursive: true });
+}
