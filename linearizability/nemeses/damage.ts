@@ -250,9 +250,11 @@ const erasedLogEnd: Damage = (files, random) => {
   while (scanner.next() && scanner.zxid <= committed) starts.push(scanner.recordAt);
   if (starts.length === 0) return null;
 
-  // A snapshot that reaches the mark hides the loss of later txns from every server.
+  // A snapshot that reaches the mark hides the loss of later txns from every server. These may
+  // stand behind earlier damage, where the scanner has stopped.
+  const hasLaterTxns = scanner.zxid > committed || lengthOf(bytes) > scanner.offset;
   const inSnapshot = Number.parseInt(namesOf(files, "snapshot.").at(-1)?.split(".")[1] ?? "0", 16);
-  if (inSnapshot >= committed && scanner.zxid > committed) return null;
+  if (inSnapshot >= committed && hasLaterTxns) return null;
 
   // A power failure must not take that knowledge away before the server has seen the damage.
   files.write(COMMIT_MARK_FILE, files.read(COMMIT_MARK_FILE));
