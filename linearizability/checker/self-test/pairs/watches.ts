@@ -353,7 +353,35 @@ const back: Pair[] = each(
   }),
 );
 
+/**
+ * The server sends an event for each restored watch. A persistent one must not claim the second.
+ */
+const twoRestored: Pair[] = each(
+  { persistent: "persistent", recursive: "persistentRecursive" },
+  (name, mode) => ({
+    name: `a third event for two restored watches, beside a ${name} one`,
+    property: "C6",
+    script: `${GROUND}
+      2 get /b watch
+      2 ls /b watch
+      2 addWatch /b ${mode}
+      2 lose
+      1 delete /b
+      2 connect s2
+      2 sees deleted /b @-1
+      2 sees deleted /b @-1
+      ! 2 sees deleted /b @-1
+      2 get /a
+      1 create /b 1
+      2 sees created /b
+      1 delete /b
+      2 sees deleted /b
+      2 get /a`,
+  }),
+);
+
 export const WATCHES: readonly Pair[] = [
+  ...twoRestored,
   ...lost,
   ...lostAtClose,
   ...late,

@@ -569,6 +569,8 @@ class WatchCheck {
 
     // One event can serve several watches. It reports the earliest change that any of them awaits.
     const watches = [...client.watches.values()].filter((watch) => watch.concerns(event));
+    if (isRepeatedByRestore(client, event, watches)) return;
+
     const matched = Math.min(NEVER, ...watches.map((watch) => watch.match(event)));
 
     // Any watch may be served by an event whose cause is not known.
@@ -891,6 +893,19 @@ function hasUnjudgedCause(client: Client, { type, path }: WatchEvent): boolean {
     [...client.unjudged].some((below) => `${path}/`.startsWith(below)) ||
     client.mayRepeat.delete(`${type} ${path}`)
   );
+}
+
+/**
+ * Whether this is the second event of a setWatches for one change. A persistent watch that is being
+ * restored could explain it too, but only by a later change, for which it is owed no event yet.
+ */
+function isRepeatedByRestore(
+  client: Client,
+  event: WatchEvent,
+  watches: readonly Watch[],
+): boolean {
+  const isOwed = watches.some((watch) => !watch.isPersistent || !watch.isCatchingUp);
+  return event.zxid < 0 && !isOwed && client.mayRepeat.delete(`${event.type} ${event.path}`);
 }
 
 /** The text with which all paths below this one begin. */
