@@ -4,7 +4,6 @@
  * needs real servers that are recorded; the simulator aims its faults at states by itself.
  */
 import type { Heal, Machine } from "../../harness/processes/testbed.ts";
-import { keepAway, quorumLinksOf } from "./lost-proposals.ts";
 import type { Nemesis, NemesisContext } from "./nemesis.ts";
 import { startAll } from "./processes.ts";
 
@@ -16,6 +15,7 @@ const DELAY_MS = 5;
 
 /** A round ends after this time if too few states have been entered. */
 const ROUND_MS = 1500;
+const POLL_MS = 20;
 
 /** About so many of these states are entered when one learner joins a leader. */
 const STATES_OF_A_LEARNER = 8;
@@ -57,7 +57,7 @@ async function interruptOneJoin(context: NemesisContext): Promise<void> {
   const joining = cutOff === leader && !staysAway ? 3 : 1;
 
   // A server that hears nothing for a moment lags behind the others, or has txns that they lack.
-  const links = quorumLinksOf(context, cutOff);
+  const links = linksOf(context, cutOff);
   const wires = links.flatMap(({ forth, back }) => [forth, back]);
   const heals = wires.map((wire) => wire.disturb({ hold: true }));
   await context.hold(random.int(0, 80));
@@ -65,7 +65,11 @@ async function interruptOneJoin(context: NemesisContext): Promise<void> {
   context.point([cutOff.id], `the quorum connections of server ${cutOff.id} are reset`);
   if (staysAway) await keepAway(context, cutOff);
 
-  const entering = nthState(context, random.int(1, joining * STATES_OF_A_LEARNER));
+  const entering = nthState(
+    context,
+    BEFORE_BROADCAST,
+    random.int(1, joining * STATES_OF_A_LEARNER),
+  );
   for (const link of links) link.reset();
   for (const heal of heals) heal();
 
@@ -78,17 +82,39 @@ async function interruptOneJoin(context: NemesisContext): Promise<void> {
 }
 
 /**
- * Waits until so many states before the broadcast have been entered; null if that takes too long.
+ * Lets the other servers elect a leader, and commit a few txns. Otherwise the old leader would win
+ * again, since its log is the longest. So it comes back with txns that it must drop, and gets a
+ * whole tree.
  */
-async function nthState(
+async function keepAway(context: NemesisContext, leader: Machine): Promise<void> {
+  const { cluster, random } = context;
+  const links = cluster.network.peerLinks.filter(({ from, to }) => [from, to].includes(leader.id));
+  const heals = links.map(({ forth }) => forth.disturb({ refuse: true }));
+  for (const link of links) link.reset();
+
+  const isReplaced = () =>
+    cluster.servers.some((other) => other !== leader && cluster.role(other) === "leading");
+  for (let waitedMs = 0; waitedMs < ROUND_MS && !isReplaced(); waitedMs += POLL_MS) {
+    await context.hold(POLL_MS);
+  }
+  await context.hold(random.int(0, 200));
+
+  for (const heal of heals) heal();
+}
+
+/**
+ * Waits until the servers have entered so many of these states; null if that takes too long.
+ */
+export async function nthState(
   context: NemesisContext,
+  states: RegExp,
   count: number,
 ): Promise<{ server: Machine; state: string } | null> {
   let left = count;
   let end = (): void => {};
   const entered = new Promise<{ server: Machine; state: string }>((resolve) => {
     end = context.cluster.watchStates!((server, state) => {
-      if (BEFORE_BROADCAST.test(state) && --left === 0) resolve({ server, state });
+      if (states.test(state) && --left === 0) resolve({ server, state });
     });
   });
 
@@ -104,7 +130,7 @@ async function strike(context: NemesisContext, server: Machine, state: string): 
 
   if (random.chance(0.5) || !victim.healthy || victim.heldDown) {
     context.point([victim.id], `the quorum connections of server ${victim.id} reset ${when}`);
-    for (const link of quorumLinksOf(context, victim)) link.reset();
+    for (const link of linksOf(context, victim)) link.reset();
     return;
   }
 
@@ -112,4 +138,10 @@ async function strike(context: NemesisContext, server: Machine, state: string): 
   victim.heldDown = true;
   await victim.kill();
   startAll([victim]);
+}
+
+function linksOf({ cluster }: NemesisContext, { id }: Machine) {
+  return cluster.network.peerLinks.filter(
+    ({ from, to, kind }) => kind === "quorum" && (from === id || to === id),
+  );
 }

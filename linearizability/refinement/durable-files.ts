@@ -151,7 +151,8 @@ export class DurableFiles implements Durable {
     const newest = Math.max(ZERO_ZXID, ...this.#snapshots.values()) as Zxid;
     this.history = this.#historyAt(newest);
     for (const [, records] of [...this.#logs].sort(([a], [b]) => a - b)) {
-      this.#apply(records.filter(({ zxid }) => zxid > newest));
+      const hasLaterTxns = (records.at(-1)?.zxid ?? newest) > newest;
+      if (hasLaterTxns) this.#apply(records.filter(({ zxid }) => zxid > newest));
     }
   }
 

@@ -55,6 +55,10 @@ export class ClientTraffic {
     this.#listener = listener;
   }
 
+  has(socket: number): boolean {
+    return this.#connections.has(socket);
+  }
+
   /** To be called before the server gets the input. */
   received(input: RecordedInput, nowMs: number): void {
     if (input.type === "SOCKET_ACCEPTED" && /client/i.test(input.port)) {

@@ -12,7 +12,7 @@ import type { ObservedDisk } from "../refinement/durable-files.ts";
 type EffectOf<Type> = Extract<DiskEffect, { type: Type }>;
 type Change = EffectOf<"disk.write" | "disk.rename" | "disk.remove" | "disk.truncate">;
 
-const isChange = (effect: DiskEffect): effect is Change =>
+export const isChange = (effect: DiskEffect): effect is Change =>
   ["disk.write", "disk.rename", "disk.remove", "disk.truncate"].includes(effect.type);
 
 /** The file whose name or content changes. */

@@ -8,7 +8,7 @@ import type { RecordedTurn } from "../../src/host/recording/format.ts";
 import { captureStack } from "./call-stack.ts";
 import type { ClientTraffic } from "./client-traffic.ts";
 import type { TimedStep } from "./merged-steps.ts";
-import type { RecordedDisk } from "./recorded-disk.ts";
+import { isChange, type RecordedDisk } from "./recorded-disk.ts";
 import type { ReplayedServer } from "./replayed-server.ts";
 
 const isDiskEffect = (effect: Effect): effect is DiskEffect => effect.type.startsWith("disk.");
@@ -26,7 +26,8 @@ export class WatchedProcess {
 
   /**
    * The call that has led to what is being checked, if that call has returned already: the one that
-   * has requested the disk operation whose result is arriving, or has last written to a socket.
+   * has requested the disk operation whose result is arriving, or has first written to a client in
+   * this step.
    */
   lastCall: Error | null = null;
 
@@ -73,8 +74,9 @@ export class WatchedProcess {
   }
 
   #produced(effect: Effect): void {
-    if (effect.type === "socket.write") this.lastCall = captureStack();
-    if (isDiskEffect(effect)) this.#diskCalls.set(effect.id, captureStack());
+    const isToClient = effect.type === "socket.write" && this.#watchers.traffic.has(effect.socket);
+    if (isToClient) this.lastCall ??= captureStack();
+    if (isDiskEffect(effect) && isChange(effect)) this.#diskCalls.set(effect.id, captureStack());
     this.#watchers.produced(effect);
   }
 
