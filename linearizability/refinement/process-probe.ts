@@ -37,6 +37,9 @@ export interface ProbeOptions extends LeaseMappingOptions {
   /** The newest epoch that any server has established. All probes share this object. */
   readonly latest: { establishedEpoch: number };
 
+  /** Whether the check has ended. The abstract state is then out of date. */
+  isStopped(): boolean;
+
   /** Called when the peer chart has entered one of these states. */
   entered(state: (typeof ROLES)[number]): void;
 }
@@ -58,6 +61,12 @@ export class ProcessProbe {
   /** The configuration in the server's files; null if reconfig txns can change it. */
   readonly #listed: QuorumConfig | null;
 
+  /** Observes the calls of a method until the check ends. */
+  readonly #before: typeof before = (object, key, observe) =>
+    before(object, key, (...args) => {
+      if (!this.#options.isStopped()) observe(...args);
+    });
+
   /** The process must not have read its disk yet. */
   constructor(options: ProbeOptions) {
     const { server, actor, zab, claims } = options;
@@ -72,6 +81,8 @@ export class ProcessProbe {
     claims.processStarts();
 
     server.trace.watchers.add((chart, to, { context }, event) => {
+      if (options.isStopped()) return;
+
       const from = claims.chartStepped(chart, to, event.type);
       if (chart === "election") {
         election.stepped(from, event as ElectionEvent, to, context as ElectionContext);
@@ -88,10 +99,10 @@ export class ProcessProbe {
       }
     });
 
-    before(server.storage.log, "append", (zxid, entry) => {
+    this.#before(server.storage.log, "append", (zxid, entry) => {
       if (this.#peer.matches("leading")) this.#proposes(zxid, entry);
     });
-    before(server.replica, "deliverTxn", ({ zxid }, entry) => this.#applies(zxid, entry));
+    this.#before(server.replica, "deliverTxn", ({ zxid }, entry) => this.#applies(zxid, entry));
 
     // What a transition claims must happen within the same input.
     const step = server.step.bind(server);
@@ -181,7 +192,7 @@ export class ProcessProbe {
     const { zab, claims } = this.#options;
     const { leader } = this.#peer.context;
 
-    before(link, "send", (type, zxid, data) => {
+    this.#before(link, "send", (type, zxid, data) => {
       if (type === PacketType.FOLLOWERINFO) zab.sendsInfo(leader!, epochOf(zxid as Zxid));
       if (type === PacketType.ACKEPOCH) {
         const isPromise = zab.sendsAckEpoch(
@@ -212,7 +223,7 @@ export class ProcessProbe {
       afterDiff = null;
     };
 
-    before(handler.link, "sendBulk", (type, zxid, data) => {
+    this.#before(handler.link, "sendBulk", (type, zxid, data) => {
       if (type === PacketType.TRUNC || type === PacketType.SNAP) {
         const plan = type === PacketType.TRUNC ? "TRUNC" : "SNAP";
         zab.sendsPlan(plan, e, handler.sid, zab.historyAt(zxid as Zxid));
@@ -229,7 +240,7 @@ export class ProcessProbe {
       }
     });
 
-    before(handler.link, "send", (type, zxid, data) => {
+    this.#before(handler.link, "send", (type, zxid, data) => {
       if (type === PacketType.NEWLEADER) {
         endsHistory();
       } else if (type === PacketType.PROPOSAL) {

@@ -105,6 +105,7 @@ export class Refinement {
       configurations: this.#configurations,
       sessions: this.#sessions,
       latest: this.#latest,
+      isStopped: () => this.#isStopped,
       // An observer has no vote, may keep no log, and may get its history from a follower.
       entered: (state) => {
         machine.isExempt =
@@ -156,6 +157,7 @@ export class Refinement {
   /** Nothing is checked from now on. */
   stop(): void {
     this.#isStopped = true;
+    this.stopLeases();
   }
 
   readonly #leaveOut = (what: Uncovered): void => {

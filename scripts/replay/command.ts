@@ -39,6 +39,9 @@ interface Options {
 
 type Step = Pick<Told, "process" | "step">;
 
+/** The report's charts show the servers for so long after a wrong step. */
+const AFTER_WRONG_STEP_MS = 10_000;
+
 const say = (...lines: readonly string[]) => void process.stdout.write(`${lines.join("\n")}\n`);
 const warn = (line: string) => void process.stderr.write(`${line}\n`);
 
@@ -74,12 +77,13 @@ async function replayRun(path: string, options: Options): Promise<number> {
   const { subject, startedAt } = subjectIn(report, options.violation);
   warn(`Replaying the ${processes.length} processes of ${path}.`);
   const traces = new Traces();
+  const untilMs = (subject?.step?.atMs ?? Infinity) + AFTER_WRONG_STEP_MS;
   const results = processes.map((recorded, at) => {
     if (process.stderr.isTTY) process.stderr.write(`process ${at + 1} of ${processes.length}\r`);
     const follower = subject && new Follower(subject, recorded);
     const watching = {
       ...(follower && { watch: follower.watch }),
-      ...(options.forReport && { traced: traces.writerOf(recorded.server) }),
+      ...(options.forReport && { traced: traces.writerOf(recorded.server), untilMs }),
     };
     return { ...replay(recorded, { isChanged, cutOff: warn, ...watching }), told: follower?.told };
   });

@@ -25,6 +25,9 @@ export interface ReplayOptions {
   /** Receives the lines of the server's trace. */
   readonly traced?: (line: string) => void;
 
+  /** No later turn is replayed. In ms since 1970. */
+  readonly untilMs?: number;
+
   /** The number of the step before which a debugger stops, and after whose turn the replay ends. */
   readonly pausesAt?: number;
 }
@@ -45,7 +48,7 @@ export interface Divergence {
 /** Replays a process up to its end, or its divergence. `steps` have had the recorded effects. */
 export function replay(
   process: RecordedProcess,
-  { isChanged, cutOff, watch, traced, pausesAt = Number.POSITIVE_INFINITY }: ReplayOptions,
+  { isChanged, cutOff, watch, traced, untilMs = Infinity, pausesAt = Infinity }: ReplayOptions,
 ): { steps: number; divergence: Divergence | null } {
   const recording = openRecording(process.file, cutOff);
   if (recording === null) return { steps: 0, divergence: null };
@@ -55,6 +58,8 @@ export function replay(
   let steps = 0;
 
   for (const recorded of recording.turns) {
+    if (recorded.atMs > untilMs) break;
+
     const firstStep = steps + 1;
     const around = watch?.(recorded, firstStep) ?? ((_, run) => run());
     const now = attempt((effects) => {

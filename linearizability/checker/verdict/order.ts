@@ -16,7 +16,6 @@ export const RULES_OF_TXNS = ["1 logs", "3 uniqueness", "2 unknown writes", "4 w
 
 /** If several rules object at the same moment, the earliest in this list explains the most. */
 const RULE_ORDER: readonly string[] = [
-  "steps",
   ...RULES_OF_TXNS,
   "10 sessions",
   "8 session order",
@@ -29,6 +28,7 @@ const RULE_ORDER: readonly string[] = [
   "9 watches",
   "11 invariants",
   "digests",
+  "steps",
   "the run",
   // Knows less than the zxid check, which has the zxids.
   "search",
@@ -66,9 +66,12 @@ export function earliestFirst(
 function momentOf(violation: Violation, history: History, log: MergedLog | null): number {
   const { rule, anomaly, line, zxid, crashedServer, diverged, step } = violation;
 
-  // A log has its times in whole milliseconds, so they are never too late. A step gets the same
-  // allowance, and so comes before what it has logged.
-  const us = step === undefined ? diverged?.us : step.us - 1000;
+  // A wrong step is exact, while the other rules may blame a response that came before the cause.
+  // Only a step that reports an error has merely noticed something.
+  if (step !== undefined && step.rule !== "NoComplaint") return -1;
+
+  // A log has its times in whole milliseconds, so they are never too late.
+  const us = (diverged ?? step)?.us;
   if (us !== undefined) {
     const { invoked, invokeLine, count } = history.operations;
     return invokeLine[bisectLeft(invoked, us, 0, count) - 1] ?? 0;
@@ -102,7 +105,7 @@ function firstLineShowing(zxid: number, { operations, events, lines }: History):
 }
 
 function rankOf({ property, rule, anomaly }: Violation): number {
-  if (ROOT_CAUSES.includes(property) && rule === "1 logs") return RULE_ORDER.indexOf(rule) - 0.5;
+  if (ROOT_CAUSES.includes(property) && rule === "1 logs") return -1;
 
   // A lost rejection (an error txn that is in no log) changed nothing, so it ranks after lost
   // writes.
