@@ -18,9 +18,6 @@ StepClock.prototype.monotonicMs = function () {
   return usedMs;
 };
 
-/** The proof's time begins at 0, so the run's clock begins this long before its first process. */
-const LEAD_MS = 3_600_000;
-
 export class RunClock {
   /** The machine's time at which the run's clock is 0. */
   readonly #zeroMs: number;
@@ -28,8 +25,11 @@ export class RunClock {
   /** The run's time at which the clock of the running server was 0. */
   #offsetMs = 0;
 
-  constructor({ clockZero }: Header) {
-    this.#zeroMs = clockZero.machineMs - LEAD_MS;
+  /**
+   * @param startedAt the start of the run, in ms since 1970, so that times are as in its history
+   */
+  constructor({ clockZero }: Header, startedAt: number) {
+    this.#zeroMs = clockZero.machineMs - (clockZero.wallMs - startedAt);
   }
 
   get nowMs(): number {

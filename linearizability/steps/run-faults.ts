@@ -26,6 +26,9 @@ const CAUSES: readonly (readonly [nemesis: RegExp, cause: Cause])[] = [
 ];
 
 export interface RunFaults {
+  /** The start of the run, in ms since 1970. */
+  readonly startedAt: number;
+
   /** From this time on, in ms since 1970, the files are not those that the servers have written. */
   readonly filesChanged: { readonly atMs: number; readonly nemesis: string } | null;
 
@@ -38,6 +41,7 @@ export function faultsOf({ historyFile, manifest }: RunFolder): RunFaults {
   const causes = CAUSES.filter(([name]) => faults.some(({ nemesis }) => name.test(nemesis)));
 
   return {
+    startedAt,
     filesChanged: firstChangeOfFiles(manifest, startedAt, faults),
     causes: [...USUAL_CAUSES, ...causes.map(([, cause]) => cause)],
   };

@@ -89,7 +89,7 @@ class StepCheck {
     const voters = config.servers.filter(({ kind }) => kind === "participant");
     this.#running = first;
     this.#faults = faults;
-    this.clock = new RunClock(first.header);
+    this.clock = new RunClock(first.header, faults.startedAt);
     this.tolerance = new ErrorTolerance(() => this.clock.nowMs);
     this.#expiries = new ExpiryWatch(this.verdict, this.clock, config);
 

@@ -34,11 +34,17 @@ export class TreeWatch {
     });
 
     before(server.service, "committed", (txn) => this.#applied(server, txn));
+
+    server.trace.watchers.add((chart, _state, _content, event) => {
+      const hasLoaded = chart === "peer" && event.type === "RECOVERED";
+      const isComplete = server.database.exact && !server.member.peer.context.damaged;
+      if (hasLoaded && isComplete) this.#compare(server, "has loaded its snapshot and log");
+    });
   }
 
   /** Compares the whole tree when the server begins to serve, and when it is told to stop. */
   stepped(server: Server, { isStopping }: { readonly isStopping: boolean }): void {
-    const { database, view, config } = server;
+    const { database, view } = server;
 
     // While a fuzzy snapshot is being completed, the tree need not match any zxid.
     if (view.mode() === null || !database.exact) {
@@ -47,15 +53,19 @@ export class TreeWatch {
     }
     if (this.#models.has(server) && !isStopping) return;
 
+    this.#models.set(server, this.#compare(server, isStopping ? "is stopped" : "begins to serve"));
+  }
+
+  /** Compares the server's whole tree with a new reference, and returns that. */
+  #compare({ database, config }: Server, when: string): Reference {
     const zxid = database.lastProcessedZxid;
     const model = this.#trees.at(zxid);
-    this.#models.set(server, model);
 
-    const when = isStopping ? "is stopped" : "begins to serve";
     this.#require(
       treeDifference(database, model.tree),
       () => `s${config.serverId} ${when} at ${formatZxid(zxid)}`,
     );
+    return model;
   }
 
   #proposed(server: Server, txn: Txn): void {

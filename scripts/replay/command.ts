@@ -19,6 +19,7 @@ import {
   Subjects,
   TRACES_FOLDER,
 } from "../../linearizability/report/replay-subjects.ts";
+import { describeDeciders } from "../../linearizability/steps/deciders.ts";
 import { processesOf, type RecordedProcess } from "../../linearizability/steps/recordings.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
@@ -198,7 +199,7 @@ function describeMark({ step, isTxnWrong }: Subject, marked: Told | undefined): 
   if (step !== null) {
     const { guard, rule } = step;
     const broken = guard ? `a guard of ${guard.action} (${guard.place})` : `the rule ${rule}`;
-    return [`${name} breaks ${broken}.`, ...stack];
+    return [`${name} breaks ${broken}.`, ...stack, ...describeDeciders(guard?.action ?? rule)];
   }
   if (isTxnWrong) return [`${name} made the transaction that the checker rejects.`, ...stack];
 

@@ -4,6 +4,7 @@
  */
 
 import { formatRow } from "../../../src/cli/table.ts";
+import { describeDeciders } from "../../steps/deciders.ts";
 import type { StepCheck } from "../../steps/launch.ts";
 import type { Judgement } from "../check-run.ts";
 import { counted, describeOp } from "../findings/describe.ts";
@@ -21,7 +22,7 @@ import { describeUnreached } from "../run/reach.ts";
 import { type Checked, describeServers, guaranteesOf } from "./results.ts";
 
 /** So many of the functions that ran in a wrong step are printed, from the innermost on. */
-const MAX_FRAMES = 6;
+const MAX_FRAMES = 5;
 
 /** The lines above the violations: what was checked, and the result for each guarantee. */
 export function headOf(judgement: Judgement): string[] {
@@ -191,11 +192,12 @@ function checkOfSteps(check: StepCheck): Check {
 export function locateInCode({ step }: Violation): string[] {
   if (step === undefined) return [];
 
-  const { guard, stack, input } = step;
+  const { guard, rule, stack, input } = step;
   return [
     ...(guard === null ? [] : [`${guard.action}: ${guard.about} The guard is in ${guard.place}.`]),
     ...(stack.length === 0 ? [] : [`The step's input is ${input}. The server did it here:`]),
     ...stack.slice(0, MAX_FRAMES).map((frame) => `  ${frame}`),
+    ...describeDeciders(guard?.action ?? rule),
   ];
 }
 

@@ -38,7 +38,9 @@ export function describeReads(
   const lines = guards
     .flatMap((guard) => [...partsOf(guard)])
     .flatMap((part) => {
-      if (part.kind !== "application" || !isVariable(part.of)) return [];
+      // Of the constants, only a session's timeout is a value that the reader cannot know.
+      if (part.kind !== "application") return [];
+      if (!isVariable(part.of) && part.of.name !== "timeout") return [];
 
       // A name that is not a parameter is bound by a quantifier, so all its values are read.
       const quantified = freeNames(part).filter((name) => !params.includes(name));
@@ -47,7 +49,8 @@ export function describeReads(
         const indices = part.args.map(
           (arg) => state.evaluate(arg, { ...args, ...bindings }) as number,
         );
-        return describeCell(interpretation, [part.of, indices, state.read(part.of, indices)]);
+        const value = state.evaluate(part, { ...args, ...bindings });
+        return describeCell(interpretation, [part.of, indices, value]);
       });
     });
 

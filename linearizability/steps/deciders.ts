@@ -1,0 +1,153 @@
+/**
+ * For each action of the proof and each rule about servers: the functions that decide whether the
+ * server keeps it. The call stack of a wrong step shows where the server has acted, but the
+ * decision is often an earlier one. So a report names these functions too, as places to look first.
+ *
+ * The lists are not derived from the code. A test checks that the functions exist.
+ */
+import type { ActionName } from "../../spec/abstract-actions.ts";
+import type { ServerRule } from "../server-rules/rules.ts";
+
+/** A file, and some of its functions, guards or states. */
+type Decider = readonly [file: string, ...names: string[]];
+
+const SESSIONS = "src/server/sessions";
+const CONNECTION = "src/server/requests/connection";
+const LEADER = "src/server/replication/leader";
+const LEARNER = "src/server/replication/learner";
+const PERSISTENCE = "src/server/persistence";
+
+const RECOVERY: readonly Decider[] = [
+  [`${PERSISTENCE}/recovery.ts`, "#loadSnapshot", "#replayLogs", "#readEpochs"],
+  [`${PERSISTENCE}/log/log-replay.ts`, "#readLogs", "#replayRecord"],
+];
+
+const OWN_VOTE: readonly Decider[] = [
+  ["spec/peer/peer.machine.ts", "settling", "looking"],
+  ["spec/peer/setup.ts", "reportedZxid"],
+  ...RECOVERY,
+];
+
+const ELECTION: readonly Decider[] = [
+  ["spec/election/vote-order.ts", "beats"],
+  ["spec/election/counting.ts", "afterVote", "quorumAgrees"],
+];
+
+const PROMISE: readonly Decider[] = [
+  ["spec/peer/setup.ts", "epochAboveAccepted", "epochEqualsAccepted"],
+  [`${PERSISTENCE}/epoch-files.ts`, "write", "#finishWrite"],
+];
+
+const DISCOVERY: readonly Decider[] = [
+  ["spec/peer/setup.ts", "quorumReportedEpochs", "quorumAcceptedEpoch", "hasMoreRecentHistory"],
+];
+
+const PLAN: readonly Decider[] = [
+  ["spec/ensemble/sync-plan.ts", "planSync", "planWithin"],
+  [`${LEADER}/history-sender.ts`, "#sendRecentTxns", "#continueLog", "#startSnapshot"],
+  ["src/server/replication/replica/committed-log.ts", "after", "clear"],
+];
+
+const LEARNERS_HISTORY: readonly Decider[] = [
+  [`${LEARNER}/learner-role.ts`, "logHistory", "receiveSnapshot", "acknowledgeNewLeader"],
+  [`${LEARNER}/learner-history.ts`, "commit", "logCommitted", "takeRest"],
+  [`${PERSISTENCE}/log/log-cut.ts`, "cutLogAfter"],
+  ["spec/peer/learner.states.ts", "synchronization"],
+];
+
+const COMMIT: readonly Decider[] = [
+  ["spec/peer/setup.ts", "quorumHasLogged"],
+  [`${LEADER}/leader-broadcast.ts`, "ack", "#commitPoint"],
+];
+
+const DEADLINE: readonly Decider[] = [
+  [`${SESSIONS}/session-tracker.ts`, "withMargin", "touch", "restart", "revalidate", "postpone"],
+  [`${SESSIONS}/expiry-queue.ts`, "touch", "#tickAfter", "expire"],
+];
+
+const REPORT: readonly Decider[] = [
+  [`${CONNECTION}/leases.ts`, "#requestRenewal", "tick", "#sendReport"],
+  [`${LEARNER}/learner-role.ts`, "renew", "reportSessions"],
+  [`${LEADER}/leader-role.ts`, "pingReceived"],
+];
+
+const CONFIRMATION: Decider = [`${LEADER}/read-index.ts`, "confirm", "pinged", "#isRoundAnswered"];
+
+const TREE: readonly Decider[] = [
+  ["src/server/tree/database.ts", "#applyOne", "#closeSession", "finishLoading"],
+  [`${PERSISTENCE}/snapshot/snapshot-writer.ts`, "writeSnapshot"],
+  ["src/server/tree/tree-snapshotter.ts", "writeHead", "#writeNode"],
+  ["src/server/tree/tree-loader.ts", "#readSession", "#readNode", "#indexNodes"],
+  ...RECOVERY,
+];
+
+export const DECIDERS: Partial<Record<ActionName | ServerRule, readonly Decider[]>> = {
+  stand: OWN_VOTE,
+  vote: ELECTION,
+  elect: ELECTION,
+
+  connect: [...PROMISE, ...RECOVERY],
+  acceptEpoch: PROMISE,
+  promise: [...PROMISE, ...OWN_VOTE],
+  reportZxid: OWN_VOTE,
+  win: DISCOVERY,
+  lead: DISCOVERY,
+  catchUpEpoch: RECOVERY,
+
+  sendDiff: PLAN,
+  sendTrunc: PLAN,
+  sendSnap: PLAN,
+  truncate: LEARNERS_HISTORY,
+  installSnapshot: LEARNERS_HISTORY,
+  append: LEARNERS_HISTORY,
+  enterEpoch: LEARNERS_HISTORY,
+  ackNewLeader: LEARNERS_HISTORY,
+  establish: [["spec/peer/setup.ts", "quorumStoredHistory"]],
+
+  ack: [
+    [`${LEARNER}/learner-broadcast.ts`, "proposal", "appended"],
+    [`${PERSISTENCE}/log/log-writer.ts`, "#groupWritten"],
+  ],
+  commit: COMMIT,
+  deliver: [[`${LEARNER}/learner-broadcast.ts`, "commit"], ...LEARNERS_HISTORY],
+
+  track: [[`${SESSIONS}/session-tracker.ts`, "restart", "create"], ...TREE],
+  expire: DEADLINE,
+  propose: [[`${LEADER}/primary.ts`, "tick", "closeLostSessions"]],
+  grantLease: [
+    [`${CONNECTION}/session-opening.ts`, "#reattach", "#revalidate", "#attach"],
+    [`${CONNECTION}/leases.ts`, "regain", "#lapsed"],
+    [`${LEADER}/primary.ts`, "#move", "checkSession"],
+    CONFIRMATION,
+  ],
+  renewLease: [[`${CONNECTION}/leases.ts`, "#extend", "serve"], ...REPORT, CONFIRMATION],
+  answer: [[`${CONNECTION}/leases.ts`, "holdsOutput", "isFresh", "#needsLease"]],
+
+  TreeFollowsModel: TREE,
+  SessionIdsAreNew: [
+    [`${SESSIONS}/session-ids.ts`, "constructor", "next"],
+    [`${CONNECTION}/session-opening.ts`, "#repeatRequest"],
+  ],
+  SessionExpiresOnce: [
+    [`${SESSIONS}/session-tracker.ts`, "expire", "applied", "setClosing", "restart"],
+    [`${SESSIONS}/expiry-queue.ts`, "remove", "expire"],
+  ],
+  ExpiryNotEarly: [
+    ...REPORT,
+    ["src/server/requests/client-service.ts", "#markActive"],
+    ["src/server/replication/suspicion.ts", "prolongSessions"],
+    ...DEADLINE,
+  ],
+  RemovalNotEarly: [[`${LEADER}/container-manager.ts`, "removable"]],
+  CommitNotLate: COMMIT,
+  NoPacketIsRejected: [...PLAN, ...LEARNERS_HISTORY],
+};
+
+/** The lines of a report about the action or the rule with this name; none if it has no list. */
+export function describeDeciders(name: string): string[] {
+  const deciders = DECIDERS[name as keyof typeof DECIDERS];
+  if (deciders === undefined) return [];
+
+  const lines = deciders.map(([file, ...names]) => `  ${names.join(", ")} in ${file}`);
+  return ["These functions decide it, so look at them first:", ...lines];
+}
