@@ -36,9 +36,10 @@ export class TreeWatch {
     before(server.service, "committed", (txn) => this.#applied(server, txn));
 
     server.trace.watchers.add((chart, _state, _content, event) => {
-      const hasLoaded = chart === "peer" && event.type === "RECOVERED";
+      if (chart !== "peer" || event.type !== "RECOVERED") return;
+
       const isComplete = server.database.exact && !server.member.peer.context.damaged;
-      if (hasLoaded && isComplete) this.#compare(server, "has loaded its snapshot and log");
+      if (isComplete) this.#compare(server, "has loaded its snapshot and log");
     });
   }
 
