@@ -26,7 +26,7 @@ const PROJECTS = {
     "bench/{load/jobs,slowdowns}/*.test.ts",
     "harness/processes/**/*.test.ts",
     "model-tests/models/commands.test.ts",
-    "linearizability/traces/ensemble.test.ts",
+    "linearizability/{steps/steps,traces/ensemble}.test.ts",
     "scripts/replay/replay.test.ts",
     "src/cli/start/free-ports.test.ts",
     "src/host/disk/{directory-lock,disk-append,durability,log-appender}.test.ts",

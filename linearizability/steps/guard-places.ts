@@ -21,10 +21,11 @@ export function guardIn(message: string): WrongStep["guard"] {
     const actionAt = lines.indexOf(`  ${action}: {`);
     if (actionAt < 0) continue;
 
-    // Guards that several actions share stand above the first of them.
+    // A guard that several actions share stands above them, or in another file.
     const endAt = lines.indexOf("  },", actionAt);
     const guardAt = lines.slice(0, endAt).findLastIndex((line) => line.includes(`${guard}:`));
-    if (guardAt >= 0) return { action: action!, about, place: `${FOLDER}/${file}:${guardAt + 1}` };
+    const line = (guardAt < 0 ? actionAt : guardAt) + 1;
+    return { action: action!, about, place: `${FOLDER}/${file}:${line}` };
   }
   return null;
 }

@@ -25,7 +25,7 @@ export const WrongStep = S.Struct({
   /** The type of the step's input, such as SOCKET_DATA. */
   input: S.String,
 
-  /** The action whose guard is broken, what it means, and where the proof states that guard. */
+  /** The action whose guard is broken, what it means, and where the proof states it. */
   guard: S.NullOr(S.Struct({ action: S.String, about: S.String, place: S.String })),
 
   /** The server's functions that have done what is wrong, innermost first. */

@@ -153,6 +153,9 @@ test("a write is followed through all servers, and its transitions are linked", 
     event: null,
     lacksEvent: false,
     zxid: -1,
+    isTxnWrong: false,
+    step: null,
+    session: null,
     crashedServer: null,
   };
   mkdirSync(join(copy, "report"));
@@ -164,6 +167,9 @@ test("a write is followed through all servers, and its transitions are linked", 
   const { stdout } = await replayCommand(copy);
   expect(stdout).toMatch(/receives setData.*sends PROPOSAL.*receives ACK.*sends the response to/s);
   expect(stdout).toMatch(RegExp(`^✗ .* step ${operations.server[write]}\\.1\\.`, "m"));
+  expect(stdout.match(/^ +chart /gm)!.length).toBeLessThan(
+    (await replayCommand(copy, "--transitions")).stdout.match(/^ +chart /gm)!.length,
+  );
   expect(stdout).toMatch(/at .*\(src\/server\/server\.ts:\d+/);
 
   const links: TransitionLink[] = JSON.parse((await replayCommand(copy, "--for-report")).stdout);

@@ -250,4 +250,12 @@ test("the demo ends in the report of a violation, which the list of all runs lin
   // The violation links to the replay of the servers' traces.
   expect(page).toMatch(/<a href="charts.html#at=\d+&amp;server=\d">/);
   expect(readFileSync(join(out, link!, "../charts.html"), "utf8")).toContain('id="recording"');
+  expect(page).toContain('<a href="statecharts/index.html#');
+
+  // The copy with the bug is gone, but the run remembers its build.
+  const replay = await execa("node", [
+    inCheckout("build/scripts/replay/main.js"),
+    join(out, link!, "../.."),
+  ]);
+  expect(replay.stdout).toMatch(/identical effects.*The wrong step.*made the transaction/s);
 });

@@ -194,7 +194,7 @@ export function locateInCode({ step }: Violation): string[] {
 
   const { guard, rule, stack, input } = step;
   return [
-    ...(guard === null ? [] : [`${guard.action}: ${guard.about} The guard is in ${guard.place}.`]),
+    ...(guard === null ? [] : [`${guard.action}: ${guard.about} See ${guard.place}.`]),
     ...(stack.length === 0 ? [] : [`The step's input is ${input}. The server did it here:`]),
     ...stack.slice(0, MAX_FRAMES).map((frame) => `  ${frame}`),
     ...describeDeciders(guard?.action ?? rule),
