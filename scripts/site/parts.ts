@@ -12,6 +12,7 @@ export const PARTS: Parts = {
     "Use and operate": ["docs/guide", "deploy/README.md"],
     "Check and measure": [
       "docs/fault-runs.md",
+      "docs/step-check.md",
       "docs/replay.md",
       "docs/check-your-program.md",
       "docs/check-your-ensemble.md",
