@@ -247,7 +247,11 @@ export class LeaseMapping {
     const { actor, sessions, clockZeroMs } = this.#options;
     const e = this.#epoch;
     const t = connection.lease.fromMs + clockZeroMs;
-    const x = sessions.numbers.get(connection.sessionId)!;
+
+    // The check may have stopped at an earlier connection of the same report.
+    const x = sessions.numbers.get(connection.sessionId);
+    if (x === undefined) return;
+
     this.#leases.set(connection, connection.lease.fromMs);
     this.#advanceTime();
 
