@@ -17,6 +17,7 @@ import { type Connection, serverFolder, type WatchEvent } from "../history/forma
 import { type History, hasAllWrites, type WithLine } from "../history/history.ts";
 import { isWrite, Op, type Operations } from "../history/operations.ts";
 import { historyOf } from "../history/read-history.ts";
+import { describeDeciders } from "../steps/deciders.ts";
 import { type Minimal, minimise } from "./minimise.ts";
 import { formatLatency, formatMoment, formatTime } from "./numbers.ts";
 import { surroundingsOf } from "./surroundings.ts";
@@ -247,6 +248,7 @@ function narrativeOf(
       : []),
     ...[surroundings, effectOnClients(judgement, violation)].flatMap((line) => line ?? []),
     ...serverOf(judgement, violation),
+    ...(judgement.manifest.build ? describeDeciders(violation.property.split(" ")[0]!) : []),
   ];
 }
 

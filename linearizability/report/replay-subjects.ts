@@ -48,8 +48,10 @@ const Subject = S.Struct({
   /** Whether that txn is what is wrong. The step in which the leader made it is then marked. */
   isTxnWrong: S.Boolean,
 
-  /** The step that breaks a guard or a rule, and the session that this is about. */
+  /** The step that breaks a guard or a rule. */
   step: S.NullOr(WrongStep),
+
+  /** The session that the violation is about. */
   session: S.NullOr(S.String),
   crashedServer: S.NullOr(S.Number),
 });
@@ -104,7 +106,7 @@ export async function prepareReplay(
 }
 
 function subjectOf({ history }: Judgement, violation: Violation): Subject {
-  const { operations, events } = history;
+  const { operations, events, connections } = history;
   const { sessions } = operations;
   const ops = [...new Set([...violation.ops, ...(violation.diverged?.ops ?? [])])];
 
@@ -126,6 +128,7 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
   const isTxnWrong = violation.zxid > 0 && (isAboutTxn || (ops.length === 0 && !event));
   const zxid = step?.zxid ?? (hasWrite && !isTxnWrong ? -1 : violation.zxid);
   const expired = ABOUT_AN_EXPIRY.includes(property) ? requests[0]?.session : undefined;
+  const ofConnection = connections.find(({ line }) => line === violation.line)?.session;
 
   return {
     title: titleOf(violation),
@@ -136,7 +139,7 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
     zxid,
     isTxnWrong,
     step,
-    session: step?.session ?? expired ?? null,
+    session: step?.session ?? expired ?? ofConnection ?? null,
     crashedServer: violation.crashedServer ?? null,
   };
 }

@@ -81,7 +81,18 @@ const TREE: readonly Decider[] = [
   ...RECOVERY,
 ];
 
-export const DECIDERS: Partial<Record<ActionName | ServerRule, readonly Decider[]>> = {
+/** The ids of the history checker's properties about sessions that no step check covers. */
+type SessionProperty = "S3" | "S8" | "P4";
+
+const OWNERSHIP: readonly Decider[] = [
+  [`${LEADER}/primary.ts`, "#move", "submitAt"],
+  [`${SESSIONS}/session-tracker.ts`, "check", "ownerAt", "revalidate", "setClosing"],
+  [`${CONNECTION}/session-opening.ts`, "moved", "#writeAccessOf"],
+];
+
+export const DECIDERS: Partial<
+  Record<ActionName | ServerRule | SessionProperty, readonly Decider[]>
+> = {
   stand: OWN_VOTE,
   vote: ELECTION,
   elect: ELECTION,
@@ -142,9 +153,20 @@ export const DECIDERS: Partial<Record<ActionName | ServerRule, readonly Decider[
   RemovalNotEarly: [[`${LEADER}/container-manager.ts`, "removable"]],
   CommitNotLate: COMMIT,
   NoPacketIsRejected: [...PLAN, ...LEARNERS_HISTORY],
+
+  S3: OWNERSHIP,
+  P4: OWNERSHIP,
+  S8: [
+    [`${LEADER}/primary.ts`, "tick", "#beginExpiryCheck"],
+    [`${SESSIONS}/session-tracker.ts`, "restart", "create", "postpone", "expire"],
+    [`${SESSIONS}/expiry-queue.ts`, "touch", "postpone", "expire"],
+    ["src/server/replication/suspicion.ts", "prolongSessions"],
+  ],
 };
 
-/** The lines of a report about the action or the rule with this name; none if it has no list. */
+/**
+ * The lines of a report about the action, rule or property with this name; none if it has no list.
+ */
 export function describeDeciders(name: string): string[] {
   const deciders = DECIDERS[name as keyof typeof DECIDERS];
   if (deciders === undefined) return [];

@@ -91,17 +91,13 @@ export function storyOf(
   // The cause comes first. A session has too many steps for all to be shown.
   const isCauseKnown = marked !== undefined && (subject.step !== null || subject.isTxnWrong);
   const ofSession = told
-    .filter(({ topics, atMs }) => topics.has("session") && atMs <= (marked?.atMs ?? 0))
+    .filter(({ topics, atMs }) => topics.has("session") && atMs <= (marked?.atMs ?? Infinity))
     .slice(-MAX_STEPS_OF_SESSION);
 
   return [
     ...(isCauseKnown ? ["", "The wrong step", ...tell(marked)] : []),
     ...(ofSession.length > 0
-      ? [
-          "",
-          `The last steps about session ${subject.session} until then`,
-          ...ofSession.flatMap(tell),
-        ]
+      ? ["", `The last steps about session ${subject.session}`, ...ofSession.flatMap(tell)]
       : []),
     ...subject.requests.flatMap((request) => {
       const role = request.isMarked ? "The marked request" : "A related request";
