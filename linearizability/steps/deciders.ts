@@ -20,6 +20,7 @@ const PERSISTENCE = "src/server/persistence";
 const RECOVERY: readonly Decider[] = [
   [`${PERSISTENCE}/recovery.ts`, "#loadSnapshot", "#replayLogs", "#readEpochs"],
   [`${PERSISTENCE}/log/log-replay.ts`, "#readLogs", "#replayRecord"],
+  ["spec/storage/recovery-setup.ts", "requiredCurrentEpoch"],
 ];
 
 const OWN_VOTE: readonly Decider[] = [
@@ -44,7 +45,7 @@ const DISCOVERY: readonly Decider[] = [
 
 const PLAN: readonly Decider[] = [
   ["spec/ensemble/sync-plan.ts", "planSync", "planWithin"],
-  [`${LEADER}/history-sender.ts`, "#sendRecentTxns", "#continueLog", "#startSnapshot"],
+  [`${LEADER}/history-sender.ts`, "#execute", "#sendRecentTxns", "#continueLog", "#startSnapshot"],
   ["src/server/replication/replica/committed-log.ts", "after", "clear"],
 ];
 
@@ -111,7 +112,7 @@ export const DECIDERS: Partial<
   truncate: [...LEARNERS_HISTORY, ...RECOVERY],
   installSnapshot: LEARNERS_HISTORY,
   append: LEARNERS_HISTORY,
-  enterEpoch: LEARNERS_HISTORY,
+  enterEpoch: [...LEARNERS_HISTORY, ...RECOVERY],
   ackNewLeader: LEARNERS_HISTORY,
   establish: [["spec/peer/setup.ts", "quorumStoredHistory"]],
 
