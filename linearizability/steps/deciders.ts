@@ -5,6 +5,7 @@
  *
  * The lists are not derived from the code. A test checks that the functions exist.
  */
+import { groups } from "d3-array";
 import type { ActionName } from "../../spec/abstract-actions.ts";
 import type { ServerRule } from "../server-rules/rules.ts";
 
@@ -25,6 +26,7 @@ const RECOVERY: readonly Decider[] = [
 
 const OWN_VOTE: readonly Decider[] = [
   ["spec/peer/peer.machine.ts", "settling", "looking"],
+  ["spec/peer/learner.states.ts", "persistingCurrentEpoch"],
   ["spec/peer/setup.ts", "reportedZxid"],
   ...RECOVERY,
 ];
@@ -67,7 +69,7 @@ const DEADLINE: readonly Decider[] = [
 ];
 
 const REPORT: readonly Decider[] = [
-  [`${CONNECTION}/leases.ts`, "#requestRenewal", "tick", "#sendReport"],
+  [`${CONNECTION}/leases.ts`, "#requestRenewal", "tick", "#sendReport", "serve"],
   [`${LEARNER}/learner-role.ts`, "renew", "reportSessions"],
   [`${LEADER}/leader-role.ts`, "pingReceived"],
 ];
@@ -78,7 +80,7 @@ const TREE: readonly Decider[] = [
   ["src/server/tree/database.ts", "#applyOne", "#closeSession", "finishLoading"],
   [`${PERSISTENCE}/snapshot/snapshot-writer.ts`, "writeSnapshot"],
   ["src/server/tree/tree-snapshotter.ts", "writeHead", "#writeNode"],
-  ["src/server/tree/tree-loader.ts", "#readSession", "#readNode", "#indexNodes"],
+  ["src/server/tree/tree-loader.ts", "#readSession", "#readNode", "#insert", "#indexNodes"],
   ...RECOVERY,
 ];
 
@@ -133,7 +135,7 @@ export const DECIDERS: Partial<
     [`${SESSIONS}/session-tracker.ts`, "revalidate"],
     CONFIRMATION,
   ],
-  renewLease: [[`${CONNECTION}/leases.ts`, "#extend", "serve"], ...REPORT, CONFIRMATION],
+  renewLease: [[`${CONNECTION}/leases.ts`, "#extend"], ...REPORT, CONFIRMATION],
   answer: [[`${CONNECTION}/leases.ts`, "holdsOutput", "isFresh", "#needsLease"]],
 
   TreeFollowsModel: TREE,
@@ -158,7 +160,7 @@ export const DECIDERS: Partial<
   S3: OWNERSHIP,
   P4: OWNERSHIP,
   S8: [
-    [`${LEADER}/primary.ts`, "tick", "#beginExpiryCheck"],
+    [`${LEADER}/primary.ts`, "constructor", "tick", "#beginExpiryCheck"],
     [`${SESSIONS}/session-tracker.ts`, "restart", "create", "postpone", "expire"],
     [`${SESSIONS}/expiry-queue.ts`, "touch", "postpone", "expire"],
     ["src/server/replication/suspicion.ts", "prolongSessions"],
@@ -172,6 +174,8 @@ export function describeDeciders(name: string): string[] {
   const deciders = DECIDERS[name as keyof typeof DECIDERS];
   if (deciders === undefined) return [];
 
-  const lines = deciders.map(([file, ...names]) => `  ${names.join(", ")} in ${file}`);
+  const lines = groups(deciders, ([file]) => file).map(
+    ([file, ofFile]) => `  ${ofFile.flatMap(([, ...names]) => names).join(", ")} in ${file}`,
+  );
   return ["These functions decide it, so look at them first:", ...lines];
 }

@@ -154,7 +154,7 @@ class StepCheck {
       disk,
       traffic: new ClientTraffic(this.#listenerOf(server)),
       produced: (effect) => {
-        if (effect.type === "logger.write") this.#logged(id, effect.logMessage);
+        if (effect.type === "logger.write") this.#logged(server, effect.logMessage);
       },
     });
     this.#processes.set(id, process);
@@ -177,13 +177,18 @@ class StepCheck {
     };
   }
 
-  #logged(id: number, logMessage: LogMessage): void {
+  #logged(server: Server, logMessage: LogMessage): void {
+    const id = server.config.serverId;
     const { message, data = {} } = logMessage;
-    const isComplaint = reportsError(logMessage) || reportsRepairedFile(logMessage);
+    const code = codeOf(logMessage);
 
+    const isComplaint = reportsError(logMessage) || reportsRepairedFile(logMessage);
+    if (!isComplaint || this.tolerance.allows(id, code)) return;
+
+    if (/digest.mismatch/i.test(code)) this.#trees.reportsMismatch(server);
     this.verdict.require(
       "NoComplaint",
-      !isComplaint || this.tolerance.allows(id, codeOf(logMessage)),
+      false,
       () => `s${id} reports: ${message} ${JSON.stringify(data)}`,
     );
   }

@@ -57,6 +57,11 @@ export class TreeWatch {
     this.#models.set(server, this.#compare(server, isStopping ? "is stopped" : "begins to serve"));
   }
 
+  /** A digest only says that the tree is wrong. The reference tree says where. */
+  reportsMismatch(server: Server): void {
+    this.#compare(server, "reports a digest mismatch");
+  }
+
   /** Compares the server's whole tree with a new reference, and returns that. */
   #compare({ database, config }: Server, when: string): Reference {
     const zxid = database.lastProcessedZxid;

@@ -144,7 +144,10 @@ class Session {
     const { context, subtrees, random, kind } = this.#options;
     const { perSecond, burst } = this.#habits;
 
-    if (kind === "owner" || kind === "holder") void this.#createOwnNode();
+    if (kind === "owner" || kind === "holder") void this.#createOwnNode({ keeps: true });
+
+    // With local sessions, the leader tracks only a session that has had an ephemeral node.
+    if (kind === "idler" && random.chance(0.5)) void this.#createOwnNode({ keeps: false });
 
     const share = kind === "roamer" ? 1 : USUAL_SERVERS / context.serverAddresses.length;
     const sending =
@@ -159,11 +162,14 @@ class Session {
     for (const subtree of subtrees.inUse) subtree.sessionEnded(this.#client.proc);
   }
 
-  async #createOwnNode(): Promise<void> {
+  async #createOwnNode({ keeps }: { readonly keeps: boolean }): Promise<void> {
     const { zk, proc } = this.#client;
+    const path = `${this.#options.subtrees.parent}/owner${proc}`;
+
     await attempt(async () => {
       await zk.connected();
-      await zk.create(`${this.#options.subtrees.parent}/owner${proc}`, null, { ephemeral: true });
+      await zk.create(path, null, { ephemeral: true });
+      if (!keeps) await zk.delete(path);
     });
   }
 
