@@ -215,7 +215,8 @@ export class WireClient {
       return;
     }
 
-    if (this.server === 0 || !this.#habits.keepsServer || this.#failures > 3) {
+    const mayStay = this.#habits.keepsServer && this.servers.includes(this.server);
+    if (!mayStay || this.#failures > 3) {
       this.server = this.#random.pick(this.servers);
     }
     this.server = server ?? this.server;
