@@ -18,13 +18,13 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { sort } from "d3-array";
-import { fingerprintOf, SERVER_FOLDERS } from "./build-fingerprint.ts";
+import { fingerprintOf } from "./build-fingerprint.ts";
 import { inCheckout } from "./checkout.ts";
 import { CACHE } from "./processes/installed.ts";
 
 const BUILDS = join(CACHE, "builds");
 
-/** A build takes about 10 MB. Those that were used last are kept. */
+/** A build takes about 7 MB. Those that were used last are kept. */
 const MAX_BUILDS = 30;
 
 /** This file is written last, so a folder without it is incomplete. */
@@ -32,8 +32,9 @@ const COMPLETE = "complete";
 
 const FINGERPRINT = /^[0-9a-f]{16}$/;
 
-/** The modules of the tools that replay a run. */
-const TOOL_FOLDERS = ["harness", "linearizability", "model-tests", "scripts"];
+/** The modules that a recording runs. The host and the tools around them are the checkout's. */
+const REPLAYED_FOLDERS = ["spec", "src/common", "src/server"];
+const TOOL_FOLDERS = ["harness", "linearizability", "model-tests", "scripts", "src"];
 
 /** Keeps the servers' modules of a folder such as `build`, and returns their fingerprint. */
 export function keepBuild(build: string): string {
@@ -42,7 +43,7 @@ export function keepBuild(build: string): string {
 
   if (!existsSync(join(folder, COMPLETE))) {
     mkdirSync(folder, { recursive: true });
-    copyFolders(SERVER_FOLDERS, build, folder);
+    copyFolders(REPLAYED_FOLDERS, build, folder);
     writeFileSync(join(folder, COMPLETE), "");
   }
   utimesSync(folder, new Date(), new Date());
@@ -70,8 +71,8 @@ export function toolsWithBuild(fingerprint: string): Modules | null {
 
   // Inside the checkout, the modules find its packages and its other files.
   const folder = mkdtempSync(join(own, "recorded-"));
-  copyFolders(SERVER_FOLDERS, kept, folder);
   copyFolders(TOOL_FOLDERS, own, folder);
+  copyFolders(REPLAYED_FOLDERS, kept, folder);
   return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) };
 }
 

@@ -172,7 +172,9 @@ async function judgeRun(
     if (run.manifest.command !== "") print(labelledLine("made by", run.manifest.command));
 
     // The steps are checked in another process, while this one checks the history.
-    const stepCheck = steps && !blackBox ? checkStepsOf(run) : null;
+    const why = `skipped by ${blackBox ? "--black-box" : "--no-steps"}`;
+    const skipped = run.manifest.build ? ({ result: "not checked", why } as const) : null;
+    const stepCheck = steps && !blackBox ? checkStepsOf(run) : skipped;
     const ofHistory = checkRun(run, {
       zxids,
       progress: progressPrinter(),

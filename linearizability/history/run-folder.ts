@@ -122,55 +122,67 @@ function readManifest(file: string, name: string): RunManifest {
 
 // ---- detecting an incomplete copy of a run folder
 
-const LOG_OR_SNAPSHOT_NAME = /^(log|snapshot)\./;
+const LOG_OR_SNAPSHOT = /(^|\/)(log|snapshot)\.[^/]*$/;
+const RECORDING = /\.recording$/;
 
 /**
- * Records the sizes of all logs and snapshots at the end of a run, so that the checker can tell a
- * file that was lost in copying from data that a server lost.
+ * Records the sizes of all logs, snapshots and recordings at the end of a run, so that the checker
+ * can tell a file that was lost in copying from data that a server lost.
  */
 export function recordLeftFiles(folder: string, servers: readonly number[]): void {
   const sizes = Object.fromEntries(
-    servers.flatMap((id) => filesBelow(folder, serverPath(folder, id))),
+    servers
+      .flatMap((id) => filesBelow(folder, serverPath(folder, id)))
+      .filter(([path]) => LOG_OR_SNAPSHOT.test(path) || RECORDING.test(path)),
   );
   writeJsonFile(FileSizes, join(folder, SIZES_FILE), sizes, 1);
 }
 
-/** Describes in one sentence which recorded files are missing or truncated; null if none is. */
+/** Describes in one sentence which logs or snapshots are missing or truncated; null if none is. */
 export function missingFiles(folder: string, { servers }: RunManifest): string | null {
   const file = join(folder, SIZES_FILE);
   if (!existsSync(file)) {
     // Older runs and those of other tools do not have a list.
-    const without = servers.filter((id) => filesBelow(folder, serverPath(folder, id)).length === 0);
+    const hasFiles = (id: number) =>
+      filesBelow(folder, serverPath(folder, id)).some(([path]) => LOG_OR_SNAPSHOT.test(path));
+    const without = servers.filter((id) => !hasFiles(id));
     return without.length === 0
       ? null
       : "The run's folder has no transaction log and no snapshot of " +
           `server ${without.join(", ")}.`;
   }
 
-  const sizes = readJsonFile(FileSizes, file);
-  const missing = Object.entries(sizes).filter(([path, size]) => {
+  return missingAmong(folder, LOG_OR_SNAPSHOT);
+}
+
+/** The same for the recordings. A run that was interrupted has no list of them. */
+export function missingRecordings(folder: string): string | null {
+  return existsSync(join(folder, SIZES_FILE)) ? missingAmong(folder, RECORDING) : null;
+}
+
+function missingAmong(folder: string, kind: RegExp): string | null {
+  const all = Object.entries(readJsonFile(FileSizes, join(folder, SIZES_FILE)));
+  const sizes = all.filter(([path]) => kind.test(path));
+  const missing = sizes.filter(([path, size]) => {
     const file = join(folder, path);
     return !existsSync(file) || statSync(file).size < size;
   });
   const [first] = missing;
   if (first === undefined) return null;
 
-  const others =
-    missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${Object.keys(sizes).length}`;
+  const others = missing.length === 1 ? "" : `, and ${missing.length - 1} more of ${sizes.length}`;
   return (
     "Files that the servers had left are missing, or shorter than they were: " +
     `${first[0]}${others}.`
   );
 }
 
-/** The logs and snapshots at any depth below `directory`, with paths relative to `folder`. */
+/** The files at any depth below `directory`, with paths relative to `folder`. */
 function filesBelow(folder: string, directory: string): [path: string, size: number][] {
   if (!existsSync(directory)) return [];
   return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
     const path = join(directory, entry.name);
     if (entry.isDirectory()) return filesBelow(folder, path);
-    return LOG_OR_SNAPSHOT_NAME.test(entry.name)
-      ? [[relative(folder, path), statSync(path).size]]
-      : [];
+    return entry.isFile() ? [[relative(folder, path), statSync(path).size]] : [];
   });
 }

@@ -267,7 +267,7 @@ export function effectOnClients(
   if (seen === undefined) return "No client got a wrong response from it in this run.";
 
   const laterUs = endOf(history.operations, seen.ops[0]!) - cause.us;
-  if (step !== undefined && laterUs < 0) return `What a client saw: ${seen.summary}`;
+  if (step !== undefined) return `Clients saw this, perhaps as a consequence: ${seen.summary}`;
 
   const later = laterUs < 1e6 ? formatLatency(Math.max(0, laterUs)) : formatTime(laterUs);
   return `The first wrong response came ${later} later: ${seen.summary}`;

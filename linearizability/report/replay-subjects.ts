@@ -4,7 +4,7 @@
  * handled the marked one, and the servers' traces.
  */
 import { existsSync, rmSync } from "node:fs";
-import { join, relative } from "node:path";
+import { join, relative, resolve } from "node:path";
 import * as S from "effect/Schema";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -98,7 +98,8 @@ export async function prepareReplay(
   const options = { nodeOptions: [], stderr: "inherit", reject: false } as const;
   const { failed, stdout } = await execaNode(program, [run, "--for-report"], options);
 
-  const command = `npm run replay -- ${quoted(relative(process.cwd(), run) || ".")}`;
+  const inside = relative(process.cwd(), run) || ".";
+  const command = `npm run replay -- ${quoted(inside.startsWith("..") ? resolve(run) : inside)}`;
   return {
     commandOf: (at) => (at === 0 ? command : `${command} --violation ${at + 1}`),
     transitions: failed ? [] : JSON.parse(stdout),

@@ -8,11 +8,12 @@ import {
   decodeValue,
   FRAME_HEAD_BYTES,
   type Header,
+  RECORDING_FAILED,
   RECORDING_FORMAT,
   RECORDING_SUFFIX,
   type RecordedTurn,
 } from "../../src/host/recording/format.ts";
-import { type RunFolder, serverPath } from "../history/run-folder.ts";
+import { missingRecordings, type RunFolder, serverPath } from "../history/run-folder.ts";
 
 /** The recording of one process of a server. */
 export interface RecordedProcess {
@@ -44,6 +45,22 @@ export function processesOf({ folder, manifest }: RunFolder): RecordedProcess[] 
       : `${folder} has no recordings. They were removed, or its servers are older than this ` +
           "command. Repeat the run with npm run faults.",
   );
+}
+
+/**
+ * Without some steps of one server, those of the others would seem to have no cause.
+ * @throws UsageError if a recording is missing, or ends before its process did
+ */
+export function requireAllRecordings({ folder, manifest }: RunFolder): void {
+  const missing = missingRecordings(folder!);
+  if (missing !== null) throw new UsageError(missing);
+
+  for (const id of manifest.servers) {
+    const log = join(serverPath(folder!, id), "server.log");
+    if (existsSync(log) && readFileSync(log).includes(RECORDING_FAILED)) {
+      throw new UsageError(`Server ${id} could not write all of its recording. See ${log}.`);
+    }
+  }
 }
 
 /**

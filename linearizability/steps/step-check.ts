@@ -15,7 +15,7 @@ import { ExpiryWatch } from "./expiry-watch.ts";
 import { guardIn } from "./guard-places.ts";
 import { mergedSteps, type TimedStep } from "./merged-steps.ts";
 import { RecordedDisk } from "./recorded-disk.ts";
-import { processesOf } from "./recordings.ts";
+import { processesOf, requireAllRecordings } from "./recordings.ts";
 import { ReplayedServer } from "./replayed-server.ts";
 import type { CheckedSteps, WrongStep } from "./result.ts";
 import { RunClock } from "./run-clock.ts";
@@ -35,6 +35,8 @@ const ZXID = /(?<=\bapplied |\) at |\bcommitted )0x[0-9a-f]+/;
 export function checkSteps(run: RunFolder): CheckedSteps {
   const startMs = performance.now();
   const processes = processesOf(run);
+  requireAllRecordings(run);
+
   const transitions = new TransitionCounts();
   let check: StepCheck | undefined;
 

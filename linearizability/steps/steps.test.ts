@@ -1,5 +1,5 @@
 /** Checks the steps of short runs of real servers, with and without a planted bug. */
-import { cpSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaNode } from "execa";
@@ -12,6 +12,7 @@ import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import type { SourceMutant } from "../../scripts/mutants/catalog.ts";
 import { MutantCheckout } from "../../scripts/mutants/mutant-checkout.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { RECORDING_FAILED } from "../../src/host/recording/format.ts";
 import { checkLinearizability } from "../checker/index.ts";
 import { type RunOptions, run } from "../faults/run.ts";
 import { planRun } from "../faults/tiers.ts";
@@ -83,13 +84,21 @@ describe("a run of the unchanged servers", () => {
     expect(sentence).toContain("proved protocol, server invariants (the build that made the run");
   });
 
-  test("is not valid if a recording is corrupt", () => {
+  test.for<[string, (file: string) => void]>([
+    ["are missing, or shorter", (file) => rmSync(file)],
+    ["are missing, or shorter", (file) => truncateSync(file, 100_000)],
+    ["is corrupt", (file) => writeFileSync(file, "no recording", { flag: "r+" })],
+    [
+      "could not write all",
+      (file) => appendFileSync(join(file, "../../server.log"), RECORDING_FAILED),
+    ],
+  ])("gets no verdict if its recordings are incomplete: %s", ([message, spoil]) => {
     const copy = copyOfRun();
-    writeFileSync(processesOf(openRun(copy))[0]!.file, "This is no recording.");
+    spoil(processesOf(openRun(copy))[0]!.file);
 
     expect(checkLinearizability(copy)).toMatchObject({
       verdict: "unknown",
-      sentence: expect.stringContaining("is corrupt"),
+      sentence: expect.stringContaining(message),
     });
   });
 

@@ -14,8 +14,11 @@ import type { ClientConnection } from "../../src/server/requests/connection/clie
 import { Requests } from "../../src/server/requests/requests.ts";
 import { causeOf, type RunStep } from "./replay.ts";
 
-/** One of the subject's requests, its session, its wrong step, or its event or txn. */
-export type Topic = Subject["requests"][number] | "session" | "step" | "other";
+/**
+ * One of the subject's requests, its session, its wrong step or one before that, or its event or
+ * txn.
+ */
+export type Topic = Subject["requests"][number] | "session" | "step" | "before" | "other";
 
 /** A step that concerns the violation. The effects of a turn belong to its last step. */
 export interface Told {
@@ -47,6 +50,12 @@ interface Content {
 
 /** Of an input that concerns nothing in particular, so many messages are shown. */
 const MAX_OTHER_DEEDS = 3;
+
+/** Of the turn with the wrong step, so many effects are shown. */
+const MAX_EFFECTS = 10;
+
+/** So many steps before the wrong one are searched for steps of the charts. */
+const MAX_STEPS_BEFORE = 500;
 
 const PEER_AT_END = /(socket \d+|\d+\.\d+\.\d+\.\d+)$/;
 
@@ -91,7 +100,13 @@ export class Follower {
   /** The socket on which the marked request waits for its response. */
   #waiting: number | null = null;
 
+  /** The number of the subject's wrong step, if this process takes it; otherwise -1. */
+  readonly #wrongStep: number;
+
   constructor(subject: Subject, process: RecordedProcess) {
+    const name = subject.step?.name ?? "";
+    const prefix = `${process.name}.`;
+    this.#wrongStep = name.startsWith(prefix) ? Number(name.slice(prefix.length)) : -1;
     this.#subject = subject;
     this.#process = process;
     if (subject.zxid > 0) this.#txns.set(subject.zxid, "other");
@@ -100,6 +115,9 @@ export class Follower {
   /** For `ReplayOptions.watch`. */
   readonly watch = (turn: RecordedTurn, firstStep: number): RunStep | null => {
     const wasWaiting = this.#waiting !== null;
+    const stepsToGo = this.#wrongStep - firstStep;
+    const hasWrongStep = stepsToGo >= 0 && stepsToGo < turn.steps.length;
+
     const steps = turn.steps.map(({ input }, at): Told => {
       const topics = new Set<Topic>();
       const isLast = at === turn.steps.length - 1;
@@ -109,7 +127,7 @@ export class Follower {
         atMs: turn.atMs,
         topics,
         input: this.#tellInput(input, topics),
-        effects: isLast ? turn.effects.flatMap((effect) => this.#tellEffect(effect, topics)) : [],
+        effects: isLast ? this.#tellEffects(turn, topics, { showsAll: hasWrongStep }) : [],
         taken: [],
       };
     });
@@ -120,15 +138,15 @@ export class Follower {
       last.culprit = turn.error.split("\n").map((line) => line.trim());
     }
 
-    const { step: wrong } = this.#subject;
-    const wrongStep = steps.find(({ step }) => `${this.#process.name}.${step}` === wrong?.name);
-    if (wrongStep !== undefined) {
-      wrongStep.topics.add("step");
-      wrongStep.culprit = wrong!.stack;
+    if (hasWrongStep) {
+      steps[stepsToGo]!.topics.add("step");
+      steps[stepsToGo]!.culprit = this.#subject.step!.stack;
+      last.topics.add("step");
     }
 
+    const leadsToWrongStep = stepsToGo >= 0 && stepsToGo < MAX_STEPS_BEFORE;
     const isRelevant = steps.some(({ topics }) => topics.size > 0);
-    if (!isRelevant && !wasWaiting) return null;
+    if (!isRelevant && !wasWaiting && !leadsToWrongStep) return null;
 
     return (at, run) => {
       const step = steps[at]!;
@@ -164,6 +182,9 @@ export class Follower {
       onProposal = null;
     }
 
+    const changesPhase = step.taken.some((it) => "key" in it);
+    if (changesPhase && step.step < this.#wrongStep) step.topics.add("before");
+
     // What becomes of a waiting request is decided when its server's role changes.
     const changesRole = step.taken.some((it) => it.chart === "peer" && "key" in it);
     if (marked !== undefined && this.#waiting !== null && changesRole) step.topics.add(marked);
@@ -192,7 +213,12 @@ export class Follower {
     return this.#named(own.length > 0 ? own : deeds.slice(0, MAX_OTHER_DEEDS), socket);
   }
 
-  #tellEffect(effect: Effect, topics: Set<Topic>): Deed[] {
+  #tellEffects({ effects }: RecordedTurn, topics: Set<Topic>, { showsAll = false }): Deed[] {
+    const deeds = effects.flatMap((effect) => this.#tellEffect(effect, topics, { showsAll }));
+    return showsAll ? deeds.slice(0, MAX_EFFECTS) : deeds;
+  }
+
+  #tellEffect(effect: Effect, topics: Set<Topic>, { showsAll = false }): Deed[] {
     // The data of a log message may use any names, and is no packet.
     if (effect.type === "logger.write") return [];
 
@@ -206,13 +232,20 @@ export class Follower {
     }
     if (effect.type === "disk.write" && own.length > 0) this.#writes.set(effect.id, [...ownTopics]);
     for (const topic of ownTopics) topics.add(topic);
-    return this.#named(own, socket);
+    return this.#named(showsAll && !effect.type.startsWith("timer.") ? deeds : own, socket);
   }
 
-  /** The narrator knows only the number or the address of the other side. */
+  /**
+   * The narrator knows only the number or the address of the other side. A session's password is
+   * left out, because this output goes into bug reports.
+   */
   #named(deeds: readonly Deed[], socket: number): Deed[] {
     const peer = this.#peers.get(socket) ?? "$1";
-    return deeds.map((deed) => ({ ...deed, what: deed.what.replace(PEER_AT_END, peer) }));
+    return deeds.map((deed) => ({
+      ...deed,
+      what: deed.what.replace(PEER_AT_END, peer),
+      content: { ...deed.content, passwd: undefined },
+    }));
   }
 
   /** Those of the deeds that concern the violation. Adds what they are about to `topics`. */

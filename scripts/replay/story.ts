@@ -14,6 +14,7 @@ import { allChartData, describeTransition, transitionOf } from "./transitions.ts
 const MAX_LINE_LENGTH = 400;
 
 const MAX_STEPS_OF_SESSION = 14;
+const MAX_STEPS_OF_CHARTS = 8;
 
 /** The folder of the report that gets the viewer of charts. */
 const VIEWER = "statecharts";
@@ -43,7 +44,9 @@ export function markedStep(subject: Subject, told: readonly Told[]): Told | unde
     ({ process, step, topics, taken }) =>
       process === response.process &&
       step <= response.step &&
-      [...topics].some((topic) => !isMarkedRequest(topic)) &&
+      [...topics].some(
+        (topic) => topic === "other" || (typeof topic === "object" && !topic.isMarked),
+      ) &&
       taken.some((it) => "event" in it && it.event === "TXN_APPLIED"),
   );
   return applied ?? response;
@@ -94,8 +97,14 @@ export function storyOf(
     .filter(({ topics, atMs }) => topics.has("session") && atMs <= (marked?.atMs ?? Infinity))
     .slice(-MAX_STEPS_OF_SESSION);
 
+  const ofCharts = told.filter(({ topics }) => topics.has("before")).slice(-MAX_STEPS_OF_CHARTS);
+  const endOfTurn = told.filter((step) => step !== marked && step.topics.has("step"));
+
   return [
-    ...(isCauseKnown ? ["", "The wrong step", ...tell(marked)] : []),
+    ...(isCauseKnown ? ["", "The wrong step", ...[marked, ...endOfTurn].flatMap(tell)] : []),
+    ...(ofSession.length === 0 && ofCharts.length > 0
+      ? ["", "The steps before it in which a chart of that server moved", ...ofCharts.flatMap(tell)]
+      : []),
     ...(ofSession.length > 0
       ? ["", `The last steps about session ${subject.session}`, ...ofSession.flatMap(tell)]
       : []),

@@ -180,12 +180,8 @@ function checkOfSteps(check: StepCheck): Check {
   if (check.result !== "checked") return ["steps", `not checked: ${check.why}`, null];
 
   const { processes, wrong, tookMs } = check.checked;
-  const result = wrong === null ? "valid" : "see below";
-  return [
-    "steps",
-    `of ${processes} server processes, replayed beside the proof: ${result}`,
-    tookMs,
-  ];
+  const whose = processes === 1 ? "1 server process" : `${processes} server processes`;
+  return ["steps", `of ${whose}, replayed: ${wrong === null ? "valid" : "see below"}`, tookMs];
 }
 
 /** Where the proof has the guard that a step breaks, and where the server has taken that step. */

@@ -111,8 +111,11 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
   const hasNothingToCheck = count === 0 && OF_HISTORY.includes(unit) && !isLeftOut;
   if (needs !== undefined && !has[needs] && !hasNothingToCheck) {
     const lacking = needs === "settings" && !has.logs ? "logs" : needs;
-    const isExplained = needs === "recordings" && steps?.result === "not checked";
-    return ["not checked", `not checked: ${isExplained ? steps.why : `no ${lacking}`}`];
+    const why = needs === "recordings" ? whyNoSteps(steps) : `no ${lacking}`;
+    return ["not checked", `not checked: ${why}`];
+  }
+  if (guarantee.ids === "T1" && steps?.result === "checked" && steps.checked.refinedSteps === 0) {
+    return ["not checked", "not checked: the proof covers none of these steps"];
   }
   if (count === 0 && (unit !== "watch events" || !isLeftOut)) {
     return ["not exercised", "not exercised"];
@@ -132,6 +135,11 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
   if (leftOut.length === 0) return ["holds", "holds"];
   const what = leftOut.map((caveat) => caveat.leftOut).join("; ");
   return ["partly checked", `partly checked: all but ${what}`];
+}
+
+function whyNoSteps(steps: Judgement["steps"]): string {
+  if (steps?.result === "failed") return "the recordings cannot be replayed";
+  return steps?.result === "not checked" ? steps.why : "no recordings";
 }
 
 /** The verdict as one line, which also says what it does not cover. */

@@ -19,6 +19,9 @@ export const RECORDING_FORMAT = "zoetrope-recording 2";
 export const RECORDING_SUFFIX = ".recording";
 export const FRAME_HEAD_BYTES = 12;
 
+/** What a server logs if it goes on without recording. */
+export const RECORDING_FAILED = "The recording ends here, because it cannot be written";
+
 /** What a server has read in one step, such as the time: by source, in order (sources.ts). */
 export type Readings = Record<string, unknown[]>;
 

@@ -16,6 +16,7 @@ import { Server, type ServerOptions } from "../../server/server.ts";
 import {
   frameOf,
   type Header,
+  RECORDING_FAILED,
   RECORDING_FORMAT,
   RECORDING_SUFFIX,
   type Readings,
@@ -231,7 +232,7 @@ class RecordingFile {
     try {
       operation();
     } catch (error) {
-      const message = `The recording ends here, because it cannot be written: ${messageOf(error)}`;
+      const message = `${RECORDING_FAILED}: ${messageOf(error)}`;
       this.#logger({ level: "error", message, data: { file: this.#path } });
       this.close();
     }
