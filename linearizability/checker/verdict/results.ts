@@ -115,7 +115,7 @@ function resultOf(judgement: Judgement, guarantee: Guarantee, count: number): [S
     return ["not checked", `not checked: ${why}`];
   }
   if (guarantee.ids === "T1" && steps?.result === "checked" && steps.checked.refinedSteps === 0) {
-    return ["not checked", "not checked: the proof covers none of these steps"];
+    return ["not checked", "not checked: all steps are outside the proof"];
   }
   if (count === 0 && (unit !== "watch events" || !isLeftOut)) {
     return ["not exercised", "not exercised"];
