@@ -77,7 +77,7 @@ const REPORT: readonly Decider[] = [
 const CONFIRMATION: Decider = [`${LEADER}/read-index.ts`, "confirm", "pinged", "#isRoundAnswered"];
 
 const TREE: readonly Decider[] = [
-  ["src/server/tree/database.ts", "#applyOne", "#closeSession", "finishLoading"],
+  ["src/server/tree/database.ts", "#applyOne", "#closeSession", "beginLoading", "finishLoading"],
   [`${PERSISTENCE}/snapshot/snapshot-writer.ts`, "writeSnapshot"],
   ["src/server/tree/tree-snapshotter.ts", "writeHead", "#writeNode"],
   ["src/server/tree/tree-loader.ts", "#readSession", "#readNode", "#insert", "#indexNodes"],
