@@ -17,14 +17,15 @@ import type { Stopwatch } from "../../src/common/time-slice.ts";
 import { BUDGET_DEFAULTS, LIMIT_DEFAULTS } from "../../src/server/config/keys/limit-keys.ts";
 import type { Audit } from "../../src/server/requests/audit.ts";
 import type { ServingConfig } from "../../src/server/requests/base/serving-options.ts";
-import type {
-  ActiveSession,
-  Upstream,
-  WriteRequest,
-} from "../../src/server/requests/base/upstream.ts";
 import { ClientService } from "../../src/server/requests/client-service.ts";
 import { Prepare } from "../../src/server/requests/write/prepare.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import type {
+  ActiveSession,
+  AuthorityLink,
+  Upstream,
+  WriteRequest,
+} from "../../src/server/sessions/upstream.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import { simCryptography } from "../../src/testing/host/sim-cryptography.ts";
 import { RawClient } from "../wire/raw-client.ts";
@@ -100,7 +101,8 @@ interface Waiting {
 }
 
 /** The server, and the upstream of its own service. */
-export class StandaloneServer implements Upstream {
+export class StandaloneServer implements Upstream, AuthorityLink {
+  readonly authority = this;
   readonly asksQuorum = true;
   readonly time = new FakeTime();
   readonly database: Database;
@@ -119,7 +121,7 @@ export class StandaloneServer implements Upstream {
 
   /**
    * Whether questions about sessions are answered automatically; otherwise the test calls
-   * `service.revalidated`.
+   * `service.sessions.revalidated`.
    */
   revalidates = true;
 
@@ -195,7 +197,7 @@ export class StandaloneServer implements Upstream {
   revalidate(sessionId: SessionId, timeoutMs: number): void {
     if (!this.revalidates) return;
     const valid = this.tracker.revalidate(sessionId, timeoutMs, this.serverId, this.time.ms);
-    this.service.revalidated(sessionId, valid);
+    this.service.sessions.revalidated(sessionId, valid);
   }
 
   checkSession({ sessionId }: ActiveSession, answer: (isAlive: boolean) => void): void {
@@ -207,7 +209,7 @@ export class StandaloneServer implements Upstream {
   }
 
   renew(): void {
-    this.service.renewed();
+    this.service.sessions.renewed();
   }
 
   touch(sessionId: SessionId, timeoutMs: number): void {

@@ -90,7 +90,7 @@ export class LeaseMapping {
     this.#options = options;
 
     // Observe the events of the chart that renews leases. Only a confirmed report extends them.
-    const { leases } = options.server.service;
+    const { leases } = options.server.service.sessions;
     const send = leases.send.bind(leases);
     leases.send = (event) => {
       if (event.type === "SESSION_REQUESTED") this.#forgetNewTimeouts();
@@ -142,13 +142,13 @@ export class LeaseMapping {
    */
   watchTracker(): void {
     const { server, sessions, claims } = this.#options;
-    const tracker = server.member.primary?.tracker;
+    const tracker = server.member.primary?.authority.tracker;
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
 
     // With local sessions, the tracker of a role that has ended is still told of clients.
     before(tracker, "touch", (id) => {
-      const isCurrent = server.member.primary?.tracker === tracker;
+      const isCurrent = server.member.primary?.authority.tracker === tracker;
       if (isCurrent) this.#asLeader("touch", sessions.numbers.get(id));
     });
 

@@ -72,7 +72,7 @@ export class ExpiryWatch {
   stepped(server: Server): void {
     this.#signs.stepped(server);
 
-    const tracker = server.member.primary?.tracker;
+    const tracker = server.member.primary?.authority.tracker;
     if (tracker === undefined || this.#trackers.has(tracker)) return;
     this.#trackers.add(tracker);
 

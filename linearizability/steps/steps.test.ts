@@ -112,7 +112,7 @@ describe("a run of the unchanged servers", () => {
 const BUGS = [
   {
     name: "a follower leaves its readers out of its reports",
-    file: "src/server/requests/connection/leases.ts",
+    file: "src/server/sessions/leases.ts",
     before: "upstream.renew(this.#reported);",
     after: "upstream.renew(this.#reported.filter((it) => this.#needsLease(it)));",
     expected: /renewLease\(.*needs "the leader has been told of x.*lease\.ts:\d+.*#sendReport/s,

@@ -1,8 +1,8 @@
 /** The leader dies, and clients of the other servers do not notice. */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
-import type { Upstream, WriteRequest } from "../../src/server/requests/base/upstream.ts";
 import type { Server } from "../../src/server/server.ts";
+import type { Upstream, WriteRequest } from "../../src/server/sessions/upstream.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 
 interface Outcome {

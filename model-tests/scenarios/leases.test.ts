@@ -7,7 +7,7 @@ import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { ReadIndex } from "../../src/server/replication/leader/read-index.ts";
-import { Leases } from "../../src/server/requests/connection/leases.ts";
+import { Leases } from "../../src/server/sessions/leases.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);

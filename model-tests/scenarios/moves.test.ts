@@ -12,10 +12,10 @@ import type { SessionId } from "../../spec/vocabulary.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteReader } from "../../src/common/protocol/jute/jute-reader.ts";
 import { ConnectResponse } from "../../src/common/protocol/records.ts";
-import { Primary } from "../../src/server/replication/leader/primary.ts";
 import { ObserverMaster } from "../../src/server/replication/observer/observer-master.ts";
-import { SessionOpening } from "../../src/server/requests/connection/session-opening.ts";
+import { SessionAuthority } from "../../src/server/sessions/authority.ts";
 import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import { WriteFence } from "../../src/server/sessions/write-access.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 
 const SEEDS = Number(process.env["SESSION_SEEDS"] ?? 24);
@@ -163,7 +163,7 @@ test.for([
     "servers ignore moves",
     "follower",
     "the leader dies",
-    () => vi.spyOn(SessionOpening.prototype, "moved"),
+    () => vi.spyOn(WriteFence.prototype, "moved"),
   ],
   [
     "the leader forgets when a session moved",
@@ -292,13 +292,15 @@ test.for([true, false])(
     const sessionId = sessionIn(await old(greeting(0n)));
 
     if (!recorded) {
-      const { revalidateFor } = Primary.prototype;
-      const apache = vi.spyOn(Primary.prototype, "revalidateFor");
-      apache.mockImplementation(function (this: Primary, owner, id, timeoutMs, answer) {
-        if (id === sessionId) {
-          answer(this.tracker.revalidate(id, timeoutMs, owner, ensemble.clock.nowMs));
+      const { move } = SessionAuthority.prototype;
+      const apache = vi.spyOn(SessionAuthority.prototype, "move");
+      apache.mockImplementation(function (this: SessionAuthority, session, owner, answer) {
+        if (session.sessionId === sessionId) {
+          answer(
+            this.tracker.revalidate(sessionId, session.timeoutMs, owner, ensemble.clock.nowMs),
+          );
         } else {
-          revalidateFor.call(this, owner, id, timeoutMs, answer);
+          move.call(this, session, owner, answer);
         }
       });
       onTestFinished(() => apache.mockRestore());

@@ -257,7 +257,7 @@ function sessionsView(server: Server): SessionsView {
   return {
     all: () => server.database.sessions as Iterable<readonly [SessionId, number]>,
     count: () => server.database.sessions.size,
-    localCount: () => server.service.localSessionCount,
+    localCount: () => server.service.sessions.localSessionCount,
     buckets: () => expiryBuckets(server.member),
   };
 }
@@ -267,7 +267,7 @@ function expiryBuckets({ primary }: EnsembleMember): ReturnType<SessionsView["bu
   if (primary === null) return null;
 
   const buckets = new Map<number, SessionId[]>();
-  for (const session of primary.tracker.views()) {
+  for (const session of primary.authority.tracker.views()) {
     const bucket = buckets.get(session.deadlineMs);
     if (bucket === undefined) {
       buckets.set(session.deadlineMs, [session.id]);

@@ -168,7 +168,7 @@ export class ConnectionHarness extends RecordingHarness {
 
       case "SESSION_CONFIRMED":
         if (this.#returns) {
-          server.service.revalidated(this.#session, true);
+          server.service.sessions.revalidated(this.#session, true);
         } else {
           server.commit();
         }
@@ -301,7 +301,7 @@ export class ConnectionHarness extends RecordingHarness {
     }
 
     if (!this.#returns) return "a session that is being created is not refused";
-    this.#server.service.revalidated(this.#session, false);
+    this.#server.service.sessions.revalidated(this.#session, false);
     this.#perform();
     return null;
   }

@@ -315,7 +315,7 @@ const NO_LINKS = { connect: () => null, listen: nothing, unlisten: nothing };
 /** Serving clients is covered by other tests. */
 const PRIMARY = {
   readIndex: { pinged: nothing, progress: nothing },
-  closeLostSessions: nothing,
+  authority: { closeLostSessions: nothing },
   tick: nothing,
 };
 const NO_CLIENTS = {

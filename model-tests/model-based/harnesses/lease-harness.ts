@@ -66,7 +66,7 @@ export class LeaseHarness extends RecordingHarness {
     this.#server.database.ownsEphemerals = () => true;
 
     // The compiled table does not report its steps, so the harness intercepts them.
-    const { leases } = this.#server.service;
+    const { leases } = this.#server.service.sessions;
     const send = leases.send.bind(leases);
     leases.send = (event) => {
       const next = table.next(leases.state, table.events[event.type]);
@@ -96,7 +96,8 @@ export class LeaseHarness extends RecordingHarness {
   /** Whether the chart waits for the result of a check of the clients' deadlines. */
   get #isChecking(): boolean {
     return (
-      table.next(this.#server.service.leases.state, table.events.CLIENTS_REMAIN) !== UNEXPECTED
+      table.next(this.#server.service.sessions.leases.state, table.events.CLIENTS_REMAIN) !==
+      UNEXPECTED
     );
   }
 
@@ -148,7 +149,7 @@ export class LeaseHarness extends RecordingHarness {
         if (client === undefined) return "there is no client";
         server.time.ms += 100;
         service.data(client.socket, request(-2, ...ping), []);
-        if (type === "REPORT_DUE") service.leases.tick();
+        if (type === "REPORT_DUE") service.sessions.leases.tick();
 
         if ((client.lease.fromMs === this.#nowMs) !== (server.mode === "standalone")) {
           this.outputs.push(
@@ -173,7 +174,7 @@ export class LeaseHarness extends RecordingHarness {
       default:
         server.time.ms = Math.max(this.#nowMs, this.#timer?.atMs ?? 0);
         this.#timer = null;
-        service.leases.fire();
+        service.sessions.leases.fire();
         return null;
     }
   }
@@ -202,7 +203,7 @@ export class LeaseHarness extends RecordingHarness {
 
     this.#report = null;
     this.#waitsSinceMs = NEVER;
-    this.#server.service.renewed();
+    this.#server.service.sessions.renewed();
     if (alive.some(([client, activeMs]) => client.lease.fromMs !== activeMs)) {
       this.outputs.push("error: a lease is not extended");
     }
@@ -242,7 +243,7 @@ export class LeaseHarness extends RecordingHarness {
   /** The host has one timer for the chart, so setting it clears the last one. */
   #setTimer(delayMs: number | null): void {
     if (this.#timer !== null) this.outputs.push(`timer leases:${this.#timer.id} off`);
-    const id = table.timers[this.#server.service.leases.state]?.eventType ?? "";
+    const id = table.timers[this.#server.service.sessions.leases.state]?.eventType ?? "";
     this.#timer = delayMs === null ? null : { id, atMs: this.#nowMs + delayMs };
     if (delayMs !== null) this.outputs.push(`timer leases:${id} ${delayMs}`);
   }

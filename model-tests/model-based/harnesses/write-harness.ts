@@ -107,7 +107,7 @@ export class WriteHarness extends RecordingHarness {
         return null;
 
       case "MOVE_CONFIRMED":
-        service.revalidated(this.#sessionId, true);
+        service.sessions.revalidated(this.#sessionId, true);
         return null;
 
       case "LEADER_PRESENT":

@@ -14,8 +14,8 @@ export function leadAsApache({ member }: Server, nowMs: () => number): void {
 
   const { primary } = role;
   if (primary === null) return;
-  primary.revalidateFor = (owner, sessionId, timeoutMs, answer) =>
-    answer(primary.tracker.revalidate(sessionId, timeoutMs, owner, nowMs()));
+  primary.authority.move = ({ sessionId, timeoutMs }, owner, answer) =>
+    answer(primary.authority.tracker.revalidate(sessionId, timeoutMs, owner, nowMs()));
   primary.submitAt = (request) => primary.submit(request);
 }
 

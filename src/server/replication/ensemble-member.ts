@@ -666,8 +666,8 @@ export class EnsembleMember {
       openReadOnly: () => service.openReadOnly(config.serverId),
       close: () => service.close(effects()),
       synced: () => service.synced(),
-      revalidated: (sessionId, valid) => service.revalidated(sessionId, valid),
-      renewed: () => service.renewed(),
+      revalidated: (sessionId, valid) => service.sessions.revalidated(sessionId, valid),
+      renewed: () => service.sessions.renewed(),
       primary: (broadcast, leadership) => new Primary(primaryOptions, broadcast, leadership),
     };
   }

@@ -725,7 +725,7 @@ export class Peer implements ReconfigurablePeer {
     this.roles.standalone = primary;
 
     clients.open(primary, this.chart.context.currentEpoch);
-    primary.closeLostSessions();
+    primary.authority.closeLostSessions();
   }
 
   #closeStandalone(): void {

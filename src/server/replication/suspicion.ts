@@ -36,7 +36,7 @@ import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import { patienceMsOf, type ServerConfig } from "../config/config.ts";
 import type { TxnLog } from "../persistence/log/txn-log.ts";
 import type { StorageHealth } from "../persistence/storage-health.ts";
-import type { Upstream } from "../requests/base/upstream.ts";
+import type { Upstream } from "../sessions/upstream.ts";
 import type { ElectionPort } from "./election/election-port.ts";
 import type { ElectionRole } from "./election/election-role.ts";
 import {
@@ -237,7 +237,7 @@ export class Suspicion {
       sessionId: sessionId as SessionId,
       timeoutMs: Math.min(timeoutMs + extraMs, MAX_TIMEOUT_MS),
     }));
-    upstream.keepAlive(sessions);
+    upstream.authority?.keepAlive(sessions);
   }
 
   #beat(): void {

@@ -12,8 +12,8 @@ import { reportProgress } from "../../common/progress.ts";
 import { KeeperOpCode, OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { escapeControls, shorten } from "../../common/untrusted-text.ts";
+import type { WriteRequest } from "../sessions/upstream.ts";
 import type { ApplyResult } from "../tree/apply-result.ts";
-import type { WriteRequest } from "./base/upstream.ts";
 import type { AuditedCaller, ClientConnection } from "./connection/client-connection.ts";
 import { saysSessionMoved } from "./write/txn-reply.ts";
 

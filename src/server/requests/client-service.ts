@@ -21,7 +21,7 @@ import {
   type ServingHot,
   servingMachine,
 } from "../../../spec/serving/serving.machine.ts";
-import { type ServerId, type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
+import { type ServerId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import type { Charts, RunningChart } from "../../common/charts/chart-runners.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
@@ -36,21 +36,22 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
 import { Authentication } from "../auth/authentication.ts";
+import { patienceMsOf } from "../config/config.ts";
+import { SessionGate } from "../sessions/gate.ts";
+import type { Clients } from "../sessions/gate-options.ts";
+import type { Upstream } from "../sessions/upstream.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import type { WatchTable } from "../tree/watches/watch-table.ts";
-import type { Upstream } from "./base/upstream.ts";
 import { ClientConnection } from "./connection/client-connection.ts";
 import { ClientMemory } from "./connection/client-memory.ts";
 import {
   awaitsFirstFrame,
-  awaitsSession,
   isClosed,
   isDraining,
   isPaused,
   isServed,
 } from "./connection/connection-table.ts";
 import { Connections, representsSession } from "./connection/connections.ts";
-import { Leases } from "./connection/leases.ts";
 import { Logins } from "./connection/logins.ts";
 import { SHORTEST_PAUSE_MS } from "./connection/pauses.ts";
 import { MAX_FIRST_FRAME_BYTES, SessionOpening } from "./connection/session-opening.ts";
@@ -59,7 +60,6 @@ import { KeeperFeatures } from "./keeper/features.ts";
 import { Notifications } from "./read/notifications.ts";
 import { Reads } from "./read/reads.ts";
 import { Requests, type RequestsOptions } from "./requests.ts";
-import { LocalSessions } from "./write/local-sessions.ts";
 import { ReadOnlyUpstream } from "./write/read-only-upstream.ts";
 
 export interface ClientServiceOptions extends RequestsOptions {
@@ -85,13 +85,14 @@ interface ServingFunctions {
 
 /**
  * Joins the parts that serve clients: `Connections` keeps all connections, `SessionOpening` handles
- * one until its session is established, and `Requests` from then on.
+ * one until its session is established, and `Requests` from then on. `SessionGate` decides what
+ * a connection may send and receive.
  */
 export class ClientService {
   /** The watches of this server's clients, which the database triggers. */
   readonly watches: WatchTable<ClientConnection>;
   readonly memory: ClientMemory;
-  readonly leases: Leases;
+  readonly sessions: SessionGate<ClientConnection>;
 
   /** null without `zoetrope.keeperExtensions`. */
   readonly keeper: KeeperFeatures | null;
@@ -107,20 +108,8 @@ export class ClientService {
   readonly #requests: Requests;
   readonly #logins: Logins;
 
-  /** Sessions that only this server knows (`localSessionsEnabled`); null if the setting is off. */
-  readonly #configuredLocalSessions: LocalSessions | null;
-
-  /**
-   * The local sessions of the current role: those above, or else those of read-only mode, which
-   * last until this server has a leader.
-   */
-  #localSessions: LocalSessions | null;
-
   /** The role that has started last; null once it has ended. */
   #role: Upstream | null = null;
-
-  /** Where requests go: the role itself, or `LocalSessions` in front of it. */
-  #upstream: Upstream | null = null;
 
   /** The last txn that had been proposed when the role started to serve. */
   #proposedUpTo: Zxid = ZERO_ZXID;
@@ -170,25 +159,27 @@ export class ClientService {
     // Requests and sessions.
     this.keeper = config.keeperExtensions ? new KeeperFeatures(config) : null;
     const reads = this.#createReads();
-    this.#requests = new Requests(options, this.#connections, reads, this.#logins, this.keeper);
-    this.leases = new Leases(options, this.#connections);
-
-    const confirmBeforeMove = (connection: ClientConnection): void => {
-      this.#requests.awaitMove(connection);
-      this.#establishSession(connection);
-    };
-    this.#openings = new SessionOpening(
-      { ...options, confirmBeforeMove },
+    this.sessions = new SessionGate({
+      ...options,
+      clients: this.#clientsForGate(),
+      timers: options.charts.timers,
+      settings: {
+        ...config,
+        syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
+        patienceMs: patienceMsOf(config),
+      },
+    });
+    this.#requests = new Requests(
+      options,
       this.#connections,
-      this.leases,
-      this.#requests.orphans,
-      () => this.chart.hasTag("newcomersWait"),
+      this.sessions,
+      reads,
+      this.#logins,
+      this.keeper,
     );
-
-    this.#configuredLocalSessions = config.localSessionsEnabled
-      ? this.#createLocalSessions()
-      : null;
-    this.#localSessions = this.#configuredLocalSessions;
+    this.#openings = new SessionOpening(options, this.#connections, this.sessions, () =>
+      this.chart.hasTag("newcomersWait"),
+    );
 
     this.chart = options.charts.run<typeof servingMachine, ServingEffect, ServingFunctions>(
       servingMachine,
@@ -276,7 +267,7 @@ export class ClientService {
     // One chunk can hold both the ConnectRequest and the first requests.
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
     if (isServed[connection.state]) {
-      this.#touch(connection);
+      this.sessions.heard(connection);
       this.#requests.scheduler.read(connection);
     }
 
@@ -295,7 +286,7 @@ export class ClientService {
     // The kernel accepts megabytes for a client that is frozen or cut off. So accepted output is a
     // sign of life only while the client is paused, when its pings may be unread.
     if (isPaused[connection.state]) {
-      this.#markActive(connection);
+      this.sessions.markActive(connection);
     } else if (!isServed[connection.state]) {
       connection.lastActiveMs = this.#options.environment.monotonicMs();
     }
@@ -330,7 +321,7 @@ export class ClientService {
     const hasWordsLeft = this.#openings.words.endTurn(nowMs);
 
     this.#requests.nowMs = this.#options.environment.monotonicMs();
-    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.#markActive);
+    const hasRequestsLeft = this.#requests.scheduler.endTurn(this.sessions.markActive);
 
     // A client for which a watch event was left out must be disconnected before any output is sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
@@ -340,8 +331,8 @@ export class ClientService {
     // Output that turns out to wait for a lease has its report sent in this turn. A leader that is
     // a quorum by itself confirms that report at once, so the output is tried again.
     this.#reportAndSend(effects);
-    if (this.leases.takeUrgency()) {
-      this.leases.send({ type: "REPORT_DUE" });
+    if (this.sessions.leases.takeUrgency()) {
+      this.sessions.leases.send({ type: "REPORT_DUE" });
       this.#reportAndSend(effects);
     }
 
@@ -355,22 +346,22 @@ export class ClientService {
     this.memory.check(nowMs);
 
     if (nowMs >= this.#connections.nextSweepMs) this.#connections.sweep(nowMs);
-    this.#localSessions?.expire(nowMs);
+    this.sessions.expireLocalSessions(nowMs);
 
     this.#connections.takeEffects(effects);
   }
 
   /** Called every half tick, to report the clients that are alive. */
   tick(): void {
-    this.#requests.scheduler.tick(this.#markActive);
-    this.leases.tick();
+    this.#requests.scheduler.tick(this.sessions.markActive);
+    this.sessions.leases.tick();
   }
 
   /** Sends the report of active clients if it is due, and all output that need not wait. */
   #reportAndSend(effects: Effects): void {
     const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
-    this.leases.send({ type: "TURN_ENDED", minTimeoutMs });
-    this.memory.trafficBytes += this.#connections.flush(effects, this.#mustHoldOutput);
+    this.sessions.leases.send({ type: "TURN_ENDED", minTimeoutMs });
+    this.memory.trafficBytes += this.#connections.flush(effects, this.sessions.holdsOutput);
   }
 
   // ---- the ensemble
@@ -410,7 +401,7 @@ export class ClientService {
       if (connection.isOpening || connection.queue.hasForwardedWrite) return false;
     }
 
-    return this.#requests.orphans.size === 0;
+    return this.sessions.orphans.size === 0;
   }
 
   /** There is no leader: clients that allow read-only servers may read this server's data. */
@@ -418,20 +409,11 @@ export class ClientService {
     const { bySession } = this.#connections;
 
     this.open(
-      new ReadOnlyUpstream(serverId, {
-        refused: ({ sessionId, op }) => {
-          const connection = bySession.get(sessionId);
-          if (connection !== undefined) {
-            this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
-          }
-        },
-        cannotRevalidate: (sessionId) => {
-          const isLatest = this.#openings.countRevalidation(sessionId);
-          if (!isLatest) return;
-
-          const connection = bySession.get(sessionId);
-          if (connection !== undefined) this.#connections.end(connection, "noLeader");
-        },
+      new ReadOnlyUpstream(serverId, ({ sessionId, op }) => {
+        const connection = bySession.get(sessionId);
+        if (connection !== undefined) {
+          this.#requests.answerHere(connection, op, ErrorCode.NOTREADONLY);
+        }
       }),
     );
   }
@@ -444,7 +426,7 @@ export class ClientService {
   /** The server will stop: closes each connection whose client pauses between two requests. */
   disconnectPaused(effects: Effects): void {
     // The answer to a ping that waits for the next report would delay the stop.
-    this.leases.reportActive();
+    this.sessions.leases.reportActive();
 
     this.#connections.endPaused(this.#options.environment.monotonicMs());
     this.#connections.takeEffects(effects);
@@ -466,7 +448,7 @@ export class ClientService {
   close(effects: Effects): void {
     // Output that is ready, and need not be held back, is still sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
-    this.#connections.flush(effects, this.#mustHoldOutput, Number.POSITIVE_INFINITY);
+    this.#connections.flush(effects, this.sessions.holdsOutput, Number.POSITIVE_INFINITY);
 
     this.chart.send({ type: "ROLE_ENDED" });
     this.#connections.takeEffects(effects);
@@ -483,32 +465,12 @@ export class ClientService {
   #committed(txn: Txn, result: ApplyResult): void {
     this.#requests.scheduler.limits.releaseOrphans();
 
-    if (isSessionMove(txn)) {
-      // The session's orphans need not be remembered any more. A later connection is served only
-      // after its own move, which follows every write that this server has passed on.
-      this.#requests.orphans.delete(txn.sessionId);
-      this.#openings.moved(txn.sessionId, txn.zxid);
-      return;
-    }
-
     const connection = this.#connections.bySession.get(txn.sessionId);
-
-    if (txn.type === OpCode.createSession || txn.type === OpCode.closeSession) {
-      this.#localSessions?.applied(txn.sessionId);
-    }
-
-    if (txn.type === OpCode.closeSession && connection !== undefined) {
-      this.leases.sessionEnded(connection, txn);
-    }
-
-    if (txn.type === OpCode.createSession) {
-      this.#sessionCreated(connection);
-      return;
-    }
 
     // A txn that was proposed before this role started answers nothing that was submitted to the
     // role. It may be the write of an ended connection, with the same xid as a new request.
-    if (this.#upstream === null || txn.zxid > this.#proposedUpTo) {
+    const isOfRequest = txn.type !== OpCode.createSession && !isSessionMove(txn);
+    if (isOfRequest && (this.#role === null || txn.zxid > this.#proposedUpTo)) {
       this.#requests.committed(connection, txn, result);
     }
 
@@ -517,47 +479,12 @@ export class ClientService {
       audit.sessionClosed(txn.sessionId, txn.body.paths ?? []);
     }
 
-    if (txn.type === OpCode.closeSession) {
-      this.#openings.sessionClosed(txn.sessionId);
-      const reason = txn.cxid === 0 ? "expired" : "closed";
-      if (connection !== undefined) this.#sessionClosed(connection, reason);
-    } else if (connection?.isOpening) {
-      this.#openings.writeApplied(connection);
-    }
-  }
-
-  /** The answer to `Upstream.revalidate`. */
-  revalidated(sessionId: SessionId, valid: boolean): void {
-    const isLatest = this.#openings.countRevalidation(sessionId);
-    if (!isLatest) return;
-
-    // The client may have disconnected, or the session may have been closed, in the meantime.
-    const connection = this.#connections.bySession.get(sessionId);
-    if (connection === undefined || !connection.isOpening) return;
-
-    // The leader does not know a local session, so for such a session its "no" does not count.
-    if (!valid && !this.#localSessions?.has(sessionId)) {
-      this.#sessionClosed(connection);
-      return;
-    }
-
-    // If the move was slow, the client has its ConnectResponse already, and its requests wait.
-    this.#options.counters.sessionsRevalidated++;
-    if (connection.queue.awaitsMove) {
-      this.#requests.moved(connection);
-    } else {
-      this.#establishSession(connection);
-    }
+    this.sessions.applied(txn, connection);
   }
 
   /** The oldest pending sync is complete. */
   synced(): void {
     this.#requests.synced();
-  }
-
-  /** The answer to `Upstream.renew`. */
-  renewed(): void {
-    this.leases.send({ type: "REPORT_CONFIRMED" });
   }
 
   // ---- for the operator
@@ -589,11 +516,6 @@ export class ClientService {
     this.#connections.takeEffects(effects);
   }
 
-  /** Number of local sessions. */
-  get localSessionCount(): number {
-    return this.#localSessions?.size ?? 0;
-  }
-
   get connectionCount(): number {
     return this.#connections.all.size;
   }
@@ -619,38 +541,31 @@ export class ClientService {
     });
   }
 
-  #createLocalSessions(): LocalSessions {
-    const { config, environment, database } = this.#options;
-    const { bySession } = this.#connections;
+  #clientsForGate(): Clients<ClientConnection> {
+    const connections = this.#connections;
 
-    return new LocalSessions({
-      environment,
-      tickTimeMs: config.tickTimeMs,
-      isUpgradingEnabled: config.localSessionsUpgradingEnabled,
-      isGlobal: (id) => database.sessions.has(id),
-      isConnected: (id) => bySession.has(id),
-      confirmed: (id) => this.revalidated(id, true),
-      tryClose: ({ sessionId, op }) => {
-        const connection = bySession.get(sessionId);
-        if (connection === undefined) return false;
-
-        const isAnswered = this.#requests.answerHere(connection, op, ErrorCode.OK);
-        if (!isAnswered) return false;
-
-        this.#connections.end(connection, "closed");
-        return true;
+    return {
+      bySession: connections.bySession,
+      oldestUnreadSocket: () => connections.oldestUnreadSocket,
+      holdsAllOutput: () => this.chart.hasTag("holdsOutput"),
+      attach: (connection, sessionId) => this.#openings.attach(connection, sessionId),
+      confirm: (connection) => {
+        this.#openings.confirm(connection);
+        this.#logins.established(connection);
       },
-      expired: (id) => {
-        const connection = bySession.get(id);
-        if (connection === undefined) return;
-
-        if (awaitsSession[connection.state]) {
-          this.#openings.localSessionExpired(connection);
-        } else {
-          this.#sessionClosed(connection);
-        }
+      read: (connection) => {
+        this.#requests.nowMs = this.#options.environment.monotonicMs();
+        this.#requests.scheduler.read(connection);
       },
-    });
+      awaitMove: (connection) => this.#requests.awaitMove(connection),
+      moved: (connection) => this.#requests.moved(connection),
+      refuse: (connection) => this.#openings.refuse(connection),
+      answerClose: (connection) =>
+        this.#requests.answerHere(connection, OpCode.closeSession, ErrorCode.OK),
+      end: (connection, reason) => connections.end(connection, reason),
+      sendAway: (connection, reason) => connections.step(connection, "LEASE_ENDED", reason),
+      turnAway: (connection, why) => connections.drop(connection, why, "debug"),
+    };
   }
 
   /** Performs an effect of the serving chart. */
@@ -672,8 +587,7 @@ export class ClientService {
 
       case "role.forget":
         this.#role = null;
-        this.#upstream = null;
-        this.leases.serve(null);
+        this.sessions.roleEnded();
         return;
 
       case "newcomers.drop":
@@ -695,44 +609,17 @@ export class ClientService {
 
   /** Directs everything to a new role, including what has waited for one. */
   #serve(role: Upstream, newEpoch: boolean): void {
-    const wasObserver = this.#localSessions?.isAtObserver ?? false;
-
-    // A server without a leader can have only local sessions, whatever its settings say.
-    this.#localSessions =
-      this.#configuredLocalSessions ??
-      (role.mode === "read-only" ? this.#createLocalSessions() : null);
-    const upstream = this.#localSessions?.serve(role) ?? role;
-    this.#upstream = upstream;
-
-    // Clients that have stayed connected are new to this role.
-    for (const { sessionId, remote } of this.#connections.bySession.values()) {
-      role.connectedFrom?.(sessionId, remote);
-    }
-
-    this.leases.serve(upstream);
-    this.#requests.open(upstream, newEpoch);
-
-    // In a new epoch, an orphan that is not committed by now never will be. In the same epoch, it
-    // cannot arrive later if this server was a follower and still is, because the leader has closed
-    // the old link. But if it was an observer, its last master may still pass the orphan on. And if
-    // it has become one, it may have connected to a master, so the leader still reads the old link.
-    const { orphans } = this.#requests;
-    const orphansMayArrive = !newEpoch && (wasObserver || role.mode === "observer");
-    if (orphansMayArrive) this.#localSessions?.lostWritesOf(orphans.keys());
-    orphans.clear();
+    this.sessions.roleStarted(role);
+    this.#requests.open(role, newEpoch);
     this.#requests.scheduler.limits.releaseOrphans();
-
-    this.#openings.open(upstream, newEpoch);
+    this.sessions.resubmitted({ newEpoch });
+    this.#openings.open(role, newEpoch);
   }
 
   #dropAll(): void {
     this.#connections.dropAll();
-    this.leases.serve(null);
+    this.sessions.clientsDropped();
     this.#openings.suspend();
-
-    // Dropping the connections has made orphans of their submitted writes. The orphans are
-    // forgotten here, so their local sessions must end.
-    this.#localSessions?.lostWritesOf(this.#requests.orphans.keys());
     this.#requests.close();
   }
 
@@ -740,70 +627,6 @@ export class ClientService {
     this.#options.counters.connectionsRejected++;
     this.#connections.drop(connection, reason);
   }
-
-  /**
-   * A createSession was applied. It may also be the upgrade of a local session, which nobody
-   * awaits.
-   */
-  #sessionCreated(connection: ClientConnection | undefined): void {
-    if (connection === undefined) return;
-    if (!awaitsSession[connection.state] || !connection.handshake.createsSession) return;
-
-    this.#options.counters.sessionsCreated++;
-    this.#establishSession(connection);
-  }
-
-  /** Gives the client its session, and starts to serve it. */
-  #establishSession(connection: ClientConnection): void {
-    this.#openings.confirm(connection);
-    this.#logins.established(connection);
-    this.#role?.connectedFrom?.(connection.sessionId, connection.remote);
-
-    // The client could not ping while it waited, so its first lease may have run out. Counting the
-    // client as active has the lease renewed.
-    const mustWait =
-      this.#mustHoldOutput(connection) ||
-      !this.leases.isFresh(connection, this.#options.environment.monotonicMs());
-    if (connection.lastActiveMs > connection.lease.fromMs || mustWait) this.#markActive(connection);
-
-    // A client may have sent requests before its session was established.
-    this.#requests.nowMs = this.#options.environment.monotonicMs();
-    this.#requests.scheduler.read(connection);
-  }
-
-  /** The session was closed by its client, whose answer has been written, or has expired. */
-  #sessionClosed(connection: ClientConnection, reason: "closed" | "expired" = "expired"): void {
-    if (awaitsSession[connection.state]) {
-      this.#openings.refuse(connection);
-    } else if (isServed[connection.state]) {
-      this.#connections.end(connection, reason);
-    }
-  }
-
-  /** Counts the client as active now, although nothing may have been read from it. */
-  readonly #markActive = (connection: ClientConnection): void => {
-    connection.lastActiveMs = this.#options.environment.monotonicMs();
-    this.#touch(connection);
-  };
-
-  /** Passes a sign of life on to whoever expires the session, and has its lease renewed. */
-  #touch(connection: ClientConnection): void {
-    // Local sessions are kept alive even if there is no leader.
-    const tracker = this.#upstream ?? this.#localSessions;
-    tracker?.touch(connection.sessionId, connection.timeoutMs);
-
-    this.leases.markActive(connection);
-  }
-
-  /**
-   * Output waits while the tree may show uncommitted txns, or while an owner's lease is old. It
-   * also waits while a session's expiry is on its way to the disk: an answer would promise the
-   * client another whole timeout.
-   */
-  readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
-    this.chart.hasTag("holdsOutput") ||
-    this.#role?.isExpiring?.(connection.sessionId) === true ||
-    this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   readonly #disconnectOverflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.usedBy(connection));

@@ -8,7 +8,7 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { JuteReader } from "../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../common/protocol/records.ts";
-import type { Upstream } from "./base/upstream.ts";
+import type { AuthorityLink } from "../sessions/upstream.ts";
 
 /** A server that commits only on request, and a client of it. */
 function pair(): { server: StandaloneServer; client: StandaloneClient } {
@@ -292,12 +292,12 @@ test("a learner reports each active session to its leader once", () => {
 
   const touched = (): bigint[] => {
     const ids: bigint[] = [];
-    (server as Upstream).renew = (sessions) => {
+    (server as AuthorityLink).renew = (sessions) => {
       ids.push(...sessions.map(({ sessionId }) => sessionId));
-      server.service.renewed();
+      server.service.sessions.renewed();
     };
 
-    server.service.leases.tick();
+    server.service.sessions.leases.tick();
     server.endTurn();
     return ids;
   };

@@ -23,6 +23,8 @@ import { intAt } from "../../common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../common/protocol/keeper.ts";
 import { OpCode, Xid } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
+import type { SessionGate } from "../sessions/gate.ts";
+import type { Upstream } from "../sessions/upstream.ts";
 import type { ApplyResult } from "../tree/database.ts";
 import type { Audit } from "./audit.ts";
 import {
@@ -34,12 +36,10 @@ import {
   RequestKind,
 } from "./base/request-kinds.ts";
 import type { ServingOptions } from "./base/serving-options.ts";
-import type { Upstream } from "./base/upstream.ts";
 import type { ClientConnection } from "./connection/client-connection.ts";
 import { connectionTable } from "./connection/connection-table.ts";
 import type { Connections } from "./connection/connections.ts";
 import type { Logins } from "./connection/logins.ts";
-import { OrphanedWrites } from "./connection/orphaned-writes.ts";
 import { beginReply, endReply } from "./connection/reply.ts";
 import {
   isRunnable,
@@ -77,12 +77,11 @@ export class Requests implements Executor {
    */
   nowMs = 0;
 
-  /** Submitted writes whose connections have ended. */
-  readonly orphans = new OrphanedWrites();
   readonly scheduler: Scheduler;
 
   readonly #options: RequestsOptions;
   readonly #connections: Connections;
+  readonly #gate: SessionGate<ClientConnection>;
   readonly #reads: Reads;
   readonly #logins: Logins;
 
@@ -109,12 +108,14 @@ export class Requests implements Executor {
   constructor(
     options: RequestsOptions,
     connections: Connections,
+    gate: SessionGate<ClientConnection>,
     reads: Reads,
     logins: Logins,
     keeper: KeeperFeatures | null,
   ) {
     this.#options = options;
     this.#connections = connections;
+    this.#gate = gate;
     this.#reads = reads;
     this.#logins = logins;
     this.#keeper = keeper;
@@ -162,7 +163,6 @@ export class Requests implements Executor {
   /** All connections have been dropped, so nobody waits for an answer any more. */
   close(): void {
     this.#upstream = null;
-    this.orphans.clear();
     this.#syncs = [];
     this.scheduler.clear();
   }
@@ -298,7 +298,8 @@ export class Requests implements Executor {
    */
   committed(connection: ClientConnection | undefined, txn: Txn, result: ApplyResult): void {
     this.#options.audit?.applied(txn, result);
-    const isOrphan = this.orphans.size > 0 && this.orphans.take(txn);
+    const { orphans } = this.#gate;
+    const isOrphan = orphans.size > 0 && orphans.take(txn);
 
     if (connection === undefined) return;
     const { head } = connection.queue;
@@ -714,7 +715,7 @@ export class Requests implements Executor {
       case "connection.end":
         return this.#connections.end(connection, "unknownOutcome");
       case "orphan.remember":
-        return this.orphans.add(connection.sessionId, request.xid);
+        return this.#gate.orphans.add(connection.sessionId, request.xid);
       default:
         effect satisfies never;
     }
@@ -750,7 +751,7 @@ export class Requests implements Executor {
       this.#syncs.push({ connection, request });
       upstream.sync(forwarded);
     } else {
-      upstream.submit(forwarded);
+      this.#gate.submit(forwarded);
     }
   }
 }

@@ -13,8 +13,8 @@ import type { ServerCounters } from "../../../../src/common/telemetry/counters.t
 import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
 import type { Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { PrimaryOptions } from "../../../../src/server/replication/leader/primary.ts";
-import type { WriteRequest } from "../../../../src/server/requests/base/upstream.ts";
 import type { Prepare, Prepared } from "../../../../src/server/requests/write/prepare.ts";
+import type { WriteRequest } from "../../../../src/server/sessions/upstream.ts";
 import { configurationOf, isChange, textOfChange, votersOfChange } from "./configurations.ts";
 import type { Members } from "./members.ts";
 import type { ModelState } from "./model-state.ts";

@@ -140,7 +140,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     // Only now can txns be proposed, for clients and for sessions that must be closed.
     const primary = this.serving;
     clients.open(primary, epoch);
-    primary.closeLostSessions();
+    primary.authority.closeLostSessions();
   }
 
   /**
@@ -430,7 +430,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     while (reader.remaining >= SESSION_BYTES) {
       const sessionId = reader.int64() as SessionId;
       const timeoutMs = reader.int();
-      primary.touch(sessionId, timeoutMs, handler.sid);
+      primary.authority.touch(sessionId, timeoutMs, handler.sid);
     }
   }
 
@@ -450,14 +450,14 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
 
     if (isSessionCheck) {
       // Does the session live? Nothing changes, so the answer waits for no disk.
-      primary.checkSession({ sessionId, timeoutMs }, answer, handler.sid);
+      primary.authority.checkSession({ sessionId, timeoutMs }, answer, handler.sid);
     } else if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
       // Does a leader with a quorum have the learner's reports of active sessions? Any answer means
       // yes, and renews the leases of these sessions.
-      primary.readIndex.confirm(primary.broadcast.lastCommitted, () => answer(false));
+      primary.afterQuorum(() => answer(false));
     } else {
       // May a client resume its session at this learner? This is Apache's only use of the packet.
-      primary.revalidateFor(handler.sid, sessionId, timeoutMs, answer);
+      primary.authority.move({ sessionId, timeoutMs }, handler.sid, answer);
     }
   }
 

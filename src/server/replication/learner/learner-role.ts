@@ -32,7 +32,12 @@ import {
 import { secretIn } from "../../../common/protocol/quorum/session-secret.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
-import type { ActiveSession, Upstream, WriteRequest } from "../../requests/base/upstream.ts";
+import type {
+  ActiveSession,
+  AuthorityLink,
+  Upstream,
+  WriteRequest,
+} from "../../sessions/upstream.ts";
 import { type HotPacket, LeaderConnection } from "../links/leader-connection.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import { ObserverMaster } from "../observer/observer-master.ts";
@@ -56,7 +61,7 @@ const SESSION_BYTES = 12;
 /** A report has at most 256 sessions, which a leader accepts even with a low `jute.maxbuffer`. */
 const MAX_REPORT_BYTES = threshold("session report", 256 * SESSION_BYTES, SESSION_BYTES);
 
-export class LearnerRole implements Upstream {
+export class LearnerRole implements Upstream, AuthorityLink {
   readonly serverId: ServerId;
   readonly mode: "follower" | "observer";
   readonly connection: LeaderConnection;
@@ -293,8 +298,9 @@ export class LearnerRole implements Upstream {
     this.connection.link.send(PacketType.REVALIDATE, -1, writer.take());
   }
 
-  /** Nothing to do: a learner reports active sessions with `renew`. */
-  touch(): void {}
+  get authority(): AuthorityLink {
+    return this;
+  }
 
   /** Asks the leader whether a session lives. Apache's leader cannot be asked, and none answers. */
   checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {

@@ -16,14 +16,14 @@ import {
   SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
-import type { Upstream } from "../../requests/base/upstream.ts";
+import type { AuthorityLink } from "../../sessions/upstream.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
 import type { LeaderConnection } from "../links/leader-connection.ts";
 import type { PeerFunctions } from "../services/peer-chart.ts";
 
 /** The follower that serves the observers. */
-interface Follower extends Pick<Upstream, "checkSession"> {
+interface Follower extends Pick<AuthorityLink, "checkSession"> {
   readonly connection: LeaderConnection;
 
   /** The leader's configuration. */

@@ -28,7 +28,7 @@ import type { TxnLog } from "../../persistence/log/txn-log.ts";
 import type { Snapshots } from "../../persistence/snapshot/snapshots.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
-import type { Upstream } from "../../requests/base/upstream.ts";
+import type { Upstream } from "../../sessions/upstream.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { RoleState } from "../replica/replica.ts";
 

@@ -17,16 +17,18 @@ import type { Effects, RemoteAddress, SocketId } from "../../../common/io/inputs
 import { type Slab, unpooledCopy } from "../../../common/io/slab.ts";
 import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
 import { threshold } from "../../../common/threshold.ts";
+import type { SessionConnection } from "../../sessions/gate-options.ts";
+import { Lease } from "../../sessions/lease.ts";
+import type { WriteAccess } from "../../sessions/write-access.ts";
 import { Account } from "./account.ts";
-import { awaitsSession, connectionTable, isPaused } from "./connection-table.ts";
+import { awaitsSession, connectionTable, isPaused, isServed } from "./connection-table.ts";
 import { Handshake } from "./handshake.ts";
-import { Lease } from "./lease.ts";
 import { Login } from "./login.ts";
 import { type Outbox, SLAB_BYTES } from "./outbox.ts";
 import { RequestQueue } from "./request-queue.ts";
-import type { WriteAccess } from "./write-access.ts";
 
 /** A client's fields in the audit log; cached with its connection until its next login. */
 export interface AuditedCaller {
@@ -57,6 +59,9 @@ const CHUNK_BYTES = SLAB_BYTES - 4096;
 /** A shorter range of shared memory is copied, because it would keep the whole buffer alive. */
 const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
+/** The reply to a ping has only a length and a header. */
+const PING_REPLY_BYTES = 20;
+
 /** Shared by all connections that have no chunks, and never modified. */
 const NO_SLABS: (Slab | null)[] = [];
 
@@ -70,7 +75,7 @@ export interface SharedRange {
  * One client's connection: its chart state, its input and output, and the requests that its session
  * waits for.
  */
-export class ClientConnection {
+export class ClientConnection implements SessionConnection {
   readonly socket: SocketId;
   readonly remote: RemoteAddress;
   readonly decoder: FrameDecoder;
@@ -85,7 +90,11 @@ export class ClientConnection {
 
   /** State in the server-connection chart. Only `Connections.step` changes it. */
   state: number = connectionTable.initial;
+
+  // These fields belong to `SessionGate`.
+  createsSession = false;
   writeAccess: WriteAccess = "granted";
+  appliedMoves = 0;
 
   /** The session and its negotiated timeout; 0 until the client has asked for a session. */
   sessionId = 0n as SessionId;
@@ -210,12 +219,28 @@ export class ClientConnection {
     return [...earlier, { memory: this.#shared, bytes: this.#sharedTo - this.#sharedFrom }];
   }
 
-  /**
-   * Whether the ensemble has yet to commit the creation of its session, or the move to this
-   * connection.
-   */
+  get awaitsSession(): boolean {
+    return awaitsSession[this.state] as boolean;
+  }
+
+  get isServed(): boolean {
+    return isServed[this.state] as boolean;
+  }
+
+  get awaitsMove(): boolean {
+    return this.queue.awaitsMove;
+  }
+
   get isOpening(): boolean {
-    return awaitsSession[this.state] || this.queue.awaitsMove;
+    return this.awaitsSession || this.awaitsMove;
+  }
+
+  get isBusy(): boolean {
+    return this.queue.length > 0 || this.account.deferred !== null;
+  }
+
+  get hasOnlyPingReply(): boolean {
+    return this.lastReplyOp === OpCode.ping && this.unflushedBytes <= PING_REPLY_BYTES;
   }
 
   /** Bytes that have not been passed to the socket. */

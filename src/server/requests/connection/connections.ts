@@ -111,6 +111,15 @@ export class Connections {
     }
   }
 
+  /** The oldest socket that can still ask for a session; infinite if there is none. */
+  get oldestUnreadSocket(): number {
+    let oldest = Number.POSITIVE_INFINITY;
+    for (const { state, socket } of this.all.values()) {
+      if (awaitsFirstFrame[state]) oldest = Math.min(oldest, socket);
+    }
+    return oldest;
+  }
+
   /** Number of open connections from one address. */
   countFrom(host: string): number {
     return this.#countByHost.get(host) ?? 0;
@@ -148,10 +157,10 @@ export class Connections {
   }
 
   /** Logs that a client has got its session, so that the session can be traced to an address. */
-  reportStart({ sessionId, remote, timeoutMs, handshake }: ClientConnection): void {
+  reportStart({ sessionId, remote, timeoutMs, createsSession }: ClientConnection): void {
     this.#logger({
       level: "info",
-      message: handshake.createsSession ? "session opened" : "session resumed",
+      message: createsSession ? "session opened" : "session resumed",
       isKept: true,
       data: { session: formatSessionId(sessionId), remote, timeoutMs },
     });

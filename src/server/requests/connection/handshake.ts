@@ -124,17 +124,8 @@ export class Handshake {
   /** Whether the first four bytes have arrived, and begin a frame instead of a four-letter word. */
   sendsFrames = false;
 
-  /** Whether the client asked for a new session, rather than resuming one. */
-  createsSession = false;
-
   /** Whether the client sent the readOnly byte, and so expects one in the answer (since 3.4). */
   sendsReadOnly = false;
-
-  /**
-   * Number of the session's moves (txns that record a new connection) that were applied while this
-   * connection waited for the session. One of them is its own.
-   */
-  appliedMoves = 0;
 
   /**
    * Monotonic time until which requests had to wait for the move, because the client was answered

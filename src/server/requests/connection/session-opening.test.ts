@@ -230,7 +230,7 @@ test("a session that is closed while it is being confirmed is refused", () => {
   expect(again.frames()).toHaveLength(1);
   expect(again.closed).toBe(true);
 
-  server.service.revalidated(first.sessionId, true);
+  server.service.sessions.revalidated(first.sessionId, true);
   server.endTurn();
   expect(again.received).toEqual([]);
 });
@@ -350,7 +350,7 @@ test("a waiting connection is not confirmed by the answer for its predecessor, a
   waiting.connect({ sessionId });
 
   server.submit(move);
-  server.service.revalidated(sessionId, true);
+  server.service.sessions.revalidated(sessionId, true);
   server.endTurn();
   expect(waiting.connectResponse()).toBeNull();
   expect(waiting.closed).toBe(false);

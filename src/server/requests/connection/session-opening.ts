@@ -1,30 +1,21 @@
 /**
- * Takes a client connection from its first byte to its session, for `ClientService`
- * (ZooKeeperServer.processConnectRequest). The first bytes are one of three things:
- *
- * - A four-letter word, which is answered at once.
- * - A ConnectRequest for a new session, which is answered when its createSession is applied.
- * - A ConnectRequest that resumes a session, which is answered when the leader has revalidated the
- *   session. In an ensemble, the leader first commits a *move*: a txn that records that the session
- *   has a new connection, so that all servers stop taking writes from older ones.
- *
- * The requests go to the *upstream*, which is this server's current role (leader, follower, ...).
- * docs/decisions/0009-clients-stay-when-a-leader-goes.md gives the reasons for moves and leases.
+ * Reads the first bytes of a client connection, and writes its ConnectResponse, for `ClientService`
+ * (ZooKeeperServer.processConnectRequest). The first bytes are a four-letter word, which is
+ * answered at once, or a ConnectRequest. A valid ConnectRequest goes to the `SessionGate`, which
+ * decides when the client gets its session.
  */
 
-import { formatSessionId, type SessionId, type Zxid } from "../../../../spec/vocabulary.ts";
+import { formatSessionId, type SessionId } from "../../../../spec/vocabulary.ts";
 import { required } from "../../../common/assert.ts";
-import type { Charts } from "../../../common/charts/chart-runners.ts";
 import { type Cryptography, isSameSecret } from "../../../common/io/cryptography.ts";
 import { JuteError } from "../../../common/protocol/jute/jute-reader.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { threshold } from "../../../common/threshold.ts";
 import { RAISE_FILE_LIMIT } from "../../config/operator-advice.ts";
+import type { SessionGate } from "../../sessions/gate.ts";
 import { passwordKindOf, SessionIds, SessionPasswords } from "../../sessions/session-ids.ts";
+import type { Upstream } from "../../sessions/upstream.ts";
 import type { ServingOptions } from "../base/serving-options.ts";
-import type { Upstream } from "../base/upstream.ts";
 import type { ClientConnection } from "./client-connection.ts";
-import { awaitsFirstFrame, awaitsSession } from "./connection-table.ts";
+import { awaitsFirstFrame } from "./connection-table.ts";
 import { ConnectionThrottle } from "./connection-throttle.ts";
 import type { Connections } from "./connections.ts";
 import {
@@ -35,10 +26,7 @@ import {
   writeConnectResponse,
   writeSessionRefusal,
 } from "./handshake.ts";
-import type { Leases } from "./leases.ts";
-import type { OrphanedWrites } from "./orphaned-writes.ts";
 import { WordAnswers, type WordText } from "./word-answers.ts";
-import type { WriteAccess } from "./write-access.ts";
 
 /**
  * A ConnectRequest has 45 bytes. The limit is low, so that clients without a session cannot use
@@ -57,18 +45,8 @@ const TELNET_INTERRUPT = 0xfff4fffd;
 /** The type of a TLS record with a ClientHello, and the first byte of its version. */
 const TLS_HANDSHAKE = 0x1603;
 
-/** If a move takes longer than this, its client is answered before the move is committed. */
-const SLOW_MOVE_MS = 100;
-
-/** The map of newest sockets grows by at least this many entries before it is pruned again. */
-const MIN_ENTRIES_BETWEEN_PRUNES = threshold("newest sockets", 1000, 1);
-
 export interface SessionOpeningOptions extends ServingOptions {
-  readonly charts: Pick<Charts, "timers">;
   readonly cryptography: Cryptography;
-
-  /** Called when the leader says that the session is alive, while its move is still uncommitted. */
-  readonly confirmBeforeMove: (connection: ClientConnection) => void;
 
   /** Answers a four-letter word; null if there is no such word. `rest`: the bytes after it. */
   readonly fourLetterWord: (word: string, rest: Buffer) => WordText | null;
@@ -81,24 +59,10 @@ export class SessionOpening {
   readonly #connections: Connections;
   readonly #throttle: ConnectionThrottle;
   readonly #passwords: SessionPasswords;
-  readonly #leases: Leases;
-  readonly #orphans: OrphanedWrites;
+  readonly #gate: SessionGate<ClientConnection>;
 
   /** Says whether new clients wait for the next role. If not, they are dropped while none runs. */
   readonly #newClientsWait: () => boolean;
-
-  /** For each open session, the zxid of the last move that this process has applied. */
-  readonly #lastMoveZxids = new Map<SessionId, Zxid>();
-
-  /** For each session, the number of unanswered calls of `Upstream.revalidate`. */
-  readonly #pendingRevalidations = new Map<SessionId, number>();
-
-  /**
-   * Of the sockets that have asked for a session, the one that was accepted last. An entry is
-   * needed as long as an older socket may still ask for the same session.
-   */
-  readonly #newestSockets = new Map<SessionId, number>();
-  #pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES.value;
 
   /** null between two roles. */
   #upstream: Upstream | null = null;
@@ -109,14 +73,12 @@ export class SessionOpening {
   constructor(
     options: SessionOpeningOptions,
     connections: Connections,
-    leases: Leases,
-    orphans: OrphanedWrites,
+    gate: SessionGate<ClientConnection>,
     newClientsWait: () => boolean,
   ) {
     this.#options = options;
     this.#connections = connections;
-    this.#leases = leases;
-    this.#orphans = orphans;
+    this.#gate = gate;
     this.#newClientsWait = newClientsWait;
 
     const { config, generatedSecret, cryptography } = options;
@@ -125,20 +87,14 @@ export class SessionOpening {
     this.#throttle = new ConnectionThrottle(options.config, options.environment);
   }
 
-  /**
-   * A role starts, and the connections that have waited for one continue. `newEpoch`: whether the
-   * epoch differs from that of the last role, whose leader may have received their requests.
-   */
+  /** A role starts, and the ConnectRequests that have waited for one are read. */
   open(upstream: Upstream, newEpoch: boolean): void {
     this.#upstream = upstream;
     this.#sessionIds ??= new SessionIds(upstream.serverId, this.#options.environment);
 
-    // The last role's revalidations will never be answered.
-    this.#pendingRevalidations.clear();
-
     for (const connection of this.#connections.all.values()) {
       if (connection.isOpening) {
-        this.#repeatRequest(connection, upstream, newEpoch);
+        this.#gate.repeatRequest(connection, { newEpoch });
       } else if (awaitsFirstFrame[connection.state] && connection.handshake.sendsFrames) {
         this.takeFirstFrame(connection);
       }
@@ -216,73 +172,16 @@ export class SessionOpening {
     this.#handleConnectRequest(connection, upstream);
   }
 
-  /**
-   * Counts an answer to `Upstream.revalidate`, and returns whether it answers the session's latest
-   * request. Any other answer is meant for an earlier connection of the session.
-   */
-  countRevalidation(sessionId: SessionId): boolean {
-    const pending = this.#pendingRevalidations.get(sessionId) ?? 1;
-    if (pending > 1) {
-      this.#pendingRevalidations.set(sessionId, pending - 1);
-    } else {
-      this.#pendingRevalidations.delete(sessionId);
-    }
-
-    return pending === 1;
-  }
-
-  /** A move was applied: the session has a new connection, and no other one may write any more. */
-  moved(sessionId: SessionId, zxid: Zxid): void {
-    this.#lastMoveZxids.set(sessionId, zxid);
-
-    const connection = this.#connections.bySession.get(sessionId);
-    if (connection === undefined) return;
-
-    // A connection that waits for its session sees its own move before the confirmation. If it sees
-    // two moves, nobody knows which connection the client has opened last.
-    const { handshake, queue, account, isOpening } = connection;
-    if (isOpening) handshake.appliedMoves++;
-    const isAmbiguous = isOpening && handshake.appliedMoves > 1;
-
-    // An established connection is the older one. It stays open while it is idle: if it were
-    // closed, its client would reconnect and take the session back.
-    if (!isOpening) connection.writeAccess = "superseded";
-    const isBusyAndSuperseded = !isOpening && (queue.length > 0 || account.deferred !== null);
-
-    if (isAmbiguous || isBusyAndSuperseded) this.#connections.end(connection, "moved");
-  }
-
-  /** The session's closeSession was applied. */
-  sessionClosed(sessionId: SessionId): void {
-    this.#lastMoveZxids.delete(sessionId);
-  }
-
-  /**
-   * A write of this connection's session was applied. If `#revalidate` has postponed its request
-   * because of an earlier connection's writes, it tries again.
-   */
-  writeApplied(connection: ClientConnection): void {
-    const isPostponed =
-      !connection.handshake.createsSession && !this.#pendingRevalidations.has(connection.sessionId);
-
-    if (this.#upstream !== null && isPostponed) this.#revalidate(connection, this.#upstream);
-  }
-
-  /**
-   * The local session for which this connection waits has timed out here. Its upgrade may be
-   * committed but not applied yet, so only the leader can say whether the session has ended.
-   */
-  localSessionExpired(connection: ClientConnection): void {
-    const isAsked = this.#pendingRevalidations.has(connection.sessionId);
-    if (this.#upstream !== null && !isAsked) this.#ask(connection, this.#upstream);
+  /** Makes the connection the one of this session. It then waits for the ensemble's answer. */
+  attach(connection: ClientConnection, sessionId: SessionId): void {
+    connection.sessionId = sessionId;
+    connection.decoder.limit = this.#options.config.juteMaxBuffer;
+    this.#connections.bySession.set(sessionId, connection);
+    this.#connections.step(connection, "SESSION_REQUESTED");
   }
 
   /** The ensemble has confirmed the session, so its client gets the ConnectResponse. */
   confirm(connection: ClientConnection): void {
-    // This server may have learned of the session only since the request.
-    this.#limitTimeout(connection, connection.sessionId);
-    this.#options.charts.timers.clear(slowMoveTimer(connection));
-
     const { sessionId, timeoutMs } = connection;
     const password = this.#passwords.of(sessionId);
     const readOnly = this.#readOnlyByte(connection);
@@ -360,9 +259,9 @@ export class SessionOpening {
 
     connection.timeoutMs = decision.timeoutMs;
     if (decision.verdict === "create") {
-      this.#create(connection, upstream);
+      this.#gate.create(connection, this.#newSessionId());
     } else if (this.#checkPassword(connection, decision)) {
-      this.#reattach(connection, upstream, decision);
+      this.#gate.resume(connection, decision.sessionId, decision.lastZxidSeen);
     }
   }
 
@@ -398,179 +297,12 @@ export class SessionOpening {
     return true;
   }
 
-  #create(connection: ClientConnection, upstream: Upstream): void {
+  #newSessionId(): SessionId {
     const sessionIds = required(
       this.#sessionIds,
       "Sessions are created only while this server is serving clients.",
     );
-    const { sessions } = this.#options.database;
-    const sessionId = sessionIds.next(sessions, this.#passwords.kindOfNewSessions);
-
-    connection.handshake.createsSession = true;
-    this.#attach(connection, sessionId);
-    this.#submitCreateSession(connection, upstream);
-  }
-
-  #submitCreateSession({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
-    // The record of a createSession is only its timeout.
-    const body = Buffer.allocUnsafe(4);
-    body.writeInt32BE(timeoutMs);
-
-    upstream.submit({
-      sessionId,
-      cxid: 0,
-      op: OpCode.createSession,
-      body,
-      authInfo: [],
-      owner: upstream.serverId,
-    });
-  }
-
-  /** Repeats the request for a session that the last role has not answered. */
-  #repeatRequest(connection: ClientConnection, upstream: Upstream, newEpoch: boolean): void {
-    if (!connection.handshake.createsSession) {
-      this.#revalidate(connection, upstream);
-    } else if (newEpoch) {
-      // The new leader's history does not contain the createSession, and never will.
-      this.#submitCreateSession(connection, upstream);
-    } else {
-      // The leader is the same, and may or may not still have the createSession.
-      this.#connections.end(connection, "unknownOutcome");
-    }
-  }
-
-  /** Resumes an existing session on this connection. */
-  #reattach(connection: ClientConnection, upstream: Upstream, request: ResumeRequest): void {
-    const { sessionId, lastZxidSeen } = request;
-    this.#limitTimeout(connection, sessionId);
-
-    // If the leader does not answer, the client had better try another server. Its attempt still
-    // counts as a sign of life, so that its session does not expire while it is turned away.
-    if (!this.#leases.admits(connection)) {
-      upstream.keepAlive([{ sessionId, timeoutMs: connection.timeoutMs }]);
-      const cause = upstream.isBehind
-        ? "it is too far behind its leader"
-        : "it gets no response from a leader that has a quorum";
-      this.#connections.drop(
-        connection,
-        `this server cannot resume the session, because ${cause}`,
-        "debug",
-      );
-      return;
-    }
-
-    // A session has only one connection on a server: the latest one to ask for it.
-    const previous = this.#connections.bySession.get(sessionId);
-    if (previous !== undefined) this.#connections.end(previous, "moved");
-
-    connection.writeAccess = this.#writeAccessOf(connection, sessionId, lastZxidSeen);
-    this.#attach(connection, sessionId);
-    this.#revalidate(connection, upstream);
-
-    // The upstream may have answered during the call.
-    if (!awaitsSession[connection.state]) return;
-
-    const check = () => this.#checkSession(connection);
-    this.#options.charts.timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, check);
-  }
-
-  /** Asks the upstream whether the session is alive, and for its move to this connection. */
-  #revalidate(connection: ClientConnection, upstream: Upstream): void {
-    const { config, database } = this.#options;
-    const { sessionId } = connection;
-
-    // No write of an earlier connection may take effect after the client has its answer. A move is
-    // ordered after those writes. But local sessions (known only to this server) and those of a
-    // standalone server have no moves, so they wait until the writes are applied.
-    const isLocal = config.localSessionsEnabled && !database.sessions.has(sessionId);
-    if ((isLocal || upstream.mode === "standalone") && this.#orphans.has(sessionId)) return;
-
-    this.#ask(connection, upstream);
-  }
-
-  #ask({ sessionId, timeoutMs }: ClientConnection, upstream: Upstream): void {
-    this.#pendingRevalidations.set(sessionId, (this.#pendingRevalidations.get(sessionId) ?? 0) + 1);
-    upstream.revalidate(sessionId, timeoutMs);
-  }
-
-  /**
-   * A ConnectRequest may have waited in the network or in the socket for any time, and Java's
-   * client sends requests right behind it. Looks for signs that the client has moved on in the
-   * meantime.
-   */
-  #writeAccessOf(
-    { socket }: ClientConnection,
-    sessionId: SessionId,
-    lastZxidSeen: number,
-  ): WriteAccess {
-    if (this.#recordSocket(sessionId, socket) > socket) return "overtaken";
-
-    const predatesLastMove = lastZxidSeen < (this.#lastMoveZxids.get(sessionId) ?? lastZxidSeen);
-    return predatesLastMove ? "unproven" : "granted";
-  }
-
-  /**
-   * In an ensemble, a resumed session gets no longer timeout than it was created with, because the
-   * next leader will know only that one.
-   */
-  #limitTimeout(connection: ClientConnection, sessionId: SessionId): void {
-    if (this.#upstream?.mode === "standalone") return;
-
-    const createdWithMs = this.#options.database.sessions.get(sessionId);
-    connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
-  }
-
-  /**
-   * Records that this socket asks for the session, and returns the newest socket that has done so.
-   * Sockets are numbered in the order in which they were accepted.
-   */
-  #recordSocket(sessionId: SessionId, socket: number): number {
-    const newest = Math.max(socket, this.#newestSockets.get(sessionId) ?? 0);
-    this.#newestSockets.set(sessionId, newest);
-
-    if (this.#newestSockets.size >= this.#pruneAtSize) this.#pruneNewestSockets();
-    return newest;
-  }
-
-  /** Forgets the sockets that are older than every socket that can still ask for a session. */
-  #pruneNewestSockets(): void {
-    let oldestUnread = Number.POSITIVE_INFINITY;
-    for (const { state, socket } of this.#connections.all.values()) {
-      if (awaitsFirstFrame[state]) oldestUnread = Math.min(oldestUnread, socket);
-    }
-
-    for (const [sessionId, socket] of this.#newestSockets) {
-      if (socket < oldestUnread) this.#newestSockets.delete(sessionId);
-    }
-
-    this.#pruneAtSize = 2 * this.#newestSockets.size + MIN_ENTRIES_BETWEEN_PRUNES.value;
-  }
-
-  /**
-   * The move is slow. A client that is not answered in time tries the next server, where its move
-   * would take as long again. So the leader is asked only whether the session is alive, which needs
-   * no disk.
-   */
-  #checkSession(connection: ClientConnection): void {
-    if (!awaitsSession[connection.state]) return;
-
-    this.#upstream?.checkSession(connection, (isAlive) => {
-      if (isAlive && awaitsSession[connection.state]) this.#options.confirmBeforeMove(connection);
-    });
-  }
-
-  /** Makes the connection the one of this session. It then waits for the ensemble's answer. */
-  #attach(connection: ClientConnection, sessionId: SessionId): void {
-    connection.sessionId = sessionId;
-    connection.decoder.limit = this.#options.config.juteMaxBuffer;
-    this.#connections.bySession.set(sessionId, connection);
-
-    // The lease may count from now, because the leader starts the session's timeout later: when it
-    // gets the request that the caller is about to send.
-    connection.lease.fromMs = this.#options.environment.monotonicMs();
-
-    this.#connections.step(connection, "SESSION_REQUESTED");
-    this.#leases.sessionRequested();
+    return sessionIds.next(this.#options.database.sessions, this.#passwords.kindOfNewSessions);
   }
 
   #readOnlyByte({ handshake }: ClientConnection): ReadOnlyByte {
@@ -581,11 +313,6 @@ export class SessionOpening {
     this.#options.counters.packetsSent++;
     connection.counters.sent++;
   }
-}
-
-/** The id of the timer that notices a slow move of this connection's session. */
-function slowMoveTimer({ socket }: ClientConnection): string {
-  return `client.${socket}:move`;
 }
 
 /**

@@ -40,13 +40,13 @@ import {
 } from "../../../common/protocol/txn.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { RequestedChange } from "../../config/ensemble/reconfiguration.ts";
+import { isEphemeral } from "../../sessions/local-sessions.ts";
 import type { SessionTracker } from "../../sessions/session-tracker.ts";
+import type { WriteRequest } from "../../sessions/upstream.ts";
 import type { DataTree } from "../../tree/data-tree.ts";
 import { CONFIG_PATH, type Database } from "../../tree/database.ts";
 import type { ServingConfig } from "../base/serving-options.ts";
-import type { WriteRequest } from "../base/upstream.ts";
 import { ChangeRecords, type OwnedNodes } from "./change-records.ts";
-import { isEphemeral } from "./local-sessions.ts";
 import { PrepareChange } from "./prepare-change.ts";
 import { TreeBudget } from "./tree-budget.ts";
 import { maxTxnBytes } from "./txn-size.ts";

@@ -1,55 +1,30 @@
-import type { ServerId, SessionId } from "../../../../spec/vocabulary.ts";
-import type { Upstream, WriteRequest } from "../base/upstream.ts";
-
-/** How `ReadOnlyUpstream` answers the clients. */
-export interface ReadOnlyOptions {
-  /** Answers a write or a sync with NOTREADONLY. */
-  refused(request: WriteRequest): void;
-
-  /**
-   * A client wants to resume a session, which only a leader can confirm. Its connection is closed
-   * without an answer: after "no such session", it would give up a session that may still exist.
-   */
-  cannotRevalidate(sessionId: SessionId): void;
-}
+import type { ServerId } from "../../../../spec/vocabulary.ts";
+import type { Upstream, WriteRequest } from "../../sessions/upstream.ts";
 
 /**
  * Stands in for a leader while this server has none and serves read-only clients
- * (ReadOnlyZooKeeperServer). An `Upstream` is what writes, syncs and requests for sessions are sent
- * to; this one refuses them all. Reads never come here: they are answered from the tree as usual.
- * `LocalSessions`, in front of this class, creates and closes the sessions of read-only clients.
+ * (ReadOnlyZooKeeperServer). It refuses all writes and syncs. Reads never come here: they are
+ * answered from the tree as usual. The sessions of read-only clients are local.
  */
 export class ReadOnlyUpstream implements Upstream {
   readonly asksQuorum = false;
   readonly preparesKeeperWrites = false;
   readonly mode = "read-only";
+  readonly authority = null;
   readonly serverId: ServerId;
-  readonly #options: ReadOnlyOptions;
+  readonly #refuse: (request: WriteRequest) => void;
 
-  constructor(serverId: ServerId, options: ReadOnlyOptions) {
+  /** `refuse` answers a write or a sync with NOTREADONLY. */
+  constructor(serverId: ServerId, refuse: (request: WriteRequest) => void) {
     this.serverId = serverId;
-    this.#options = options;
+    this.#refuse = refuse;
   }
 
   submit(request: WriteRequest): void {
-    this.#options.refused(request);
+    this.#refuse(request);
   }
 
   sync(request: WriteRequest): void {
-    this.#options.refused(request);
+    this.#refuse(request);
   }
-
-  revalidate(sessionId: SessionId): void {
-    this.#options.cannotRevalidate(sessionId);
-  }
-
-  // Without a leader, there is nobody to ask about sessions, or to tell of their activity.
-
-  checkSession(): void {}
-
-  keepAlive(): void {}
-
-  touch(): void {}
-
-  renew(): void {}
 }

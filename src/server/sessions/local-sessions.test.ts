@@ -1,12 +1,12 @@
 /** Local sessions, as recorded from Apache ZooKeeper 3.8.0 with localSessionsEnabled. */
 import { expect, test } from "vitest";
-import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
-import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
-import { request } from "../../../../harness/wire/raw-client.ts";
-import * as op from "../../../../harness/wire/raw-requests.ts";
-import { ErrorCode } from "../../../common/protocol/error-codes.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
-import { sessionPassword } from "../../../common/protocol/session-password.ts";
+import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
+import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
+import { request } from "../../../harness/wire/raw-client.ts";
+import * as op from "../../../harness/wire/raw-requests.ts";
+import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import { sessionPassword } from "../../common/protocol/session-password.ts";
 
 const LOCAL = { localSessionsEnabled: true, localSessionsUpgradingEnabled: true };
 
@@ -21,13 +21,13 @@ test("a local session causes no txns except for its writes", () => {
   const server = new StandaloneServer(LOCAL);
   const client = server.connect();
   expect(client.sessionId).not.toBe(0n);
-  expect(server.service.localSessionCount).toBe(1);
+  expect(server.service.sessions.localSessionCount).toBe(1);
   expect(server.database.lastProcessedZxid).toBe(0);
   expect(client.one(...op.create("/n")).err).toBe(ErrorCode.OK);
   expect(client.one(...op.closeSession).err).toBe(ErrorCode.OK);
   expect(client.closed).toBe(true);
   expect(server.database.lastProcessedZxid).toBe(1);
-  expect(server.service.localSessionCount).toBe(0);
+  expect(server.service.sessions.localSessionCount).toBe(0);
 });
 
 test("its first ephemeral znode makes it a session of the ensemble, once, and the client does not notice", () => {
@@ -46,7 +46,7 @@ test("its first ephemeral znode makes it a session of the ensemble, once, and th
   );
   expect(server.database.lastProcessedZxid).toBe(4);
   expect(server.database.sessions.has(client.sessionId)).toBe(true);
-  expect(server.service.localSessionCount).toBe(0);
+  expect(server.service.sessions.localSessionCount).toBe(0);
 });
 
 test.each([0, 1, 2, 3])(
@@ -81,7 +81,7 @@ test("its client can reconnect to this server, and without a sign of life it exp
   again.hangUp();
   server.pass(7000);
   server.pass(1000);
-  expect(server.service.localSessionCount).toBe(0);
+  expect(server.service.sessions.localSessionCount).toBe(0);
   expect(back(server, client).sessionId).toBe(0n);
 });
 

@@ -1,12 +1,13 @@
 /**
- * The interface through which a server's client side (`ClientService`) reaches the ensemble. The
- * *upstream* is the server's current role: a leader or a standalone server handles the calls
- * itself, and a follower or an observer forwards them to its leader. Answers come back as calls of
- * `ClientService`.
+ * The interfaces through which a server's client side reaches the ensemble. The *upstream* is the
+ * server's current role: a leader or a standalone server handles the calls itself, and a follower
+ * or an observer forwards them to its leader. Responses come back as calls of `ClientService` and
+ * of `SessionGate`.
  */
-import type { ServingMode } from "../../../../spec/serving/serving.machine.ts";
-import type { Id, ServerId, SessionId } from "../../../../spec/vocabulary.ts";
-import type { RemoteAddress } from "../../../common/io/inputs-and-effects.ts";
+import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
+import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
+import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
 
 /** A request that becomes a txn (or a sync), as forwarded by the session's server. */
 export interface WriteRequest {
@@ -74,9 +75,15 @@ export interface Upstream {
   /** Submits a sync. It is answered by `ClientService.synced`, in the order of the calls. */
   sync(request: WriteRequest): void;
 
+  /** null in read-only mode, in which nobody can be asked about sessions. */
+  readonly authority: AuthorityLink | null;
+}
+
+/** The server that decides which sessions live (`SessionAuthority`), or the way to it. */
+export interface AuthorityLink {
   /**
-   * A client wants to resume its session on this server. Answered by `ClientService.revalidated`,
-   * in the order of the calls, possibly during this call.
+   * A client wants to resume its session on this server. Answered by `SessionGate.revalidated`, in
+   * the order of the calls, possibly during this call.
    */
   revalidate(sessionId: SessionId, timeoutMs: number): void;
 
@@ -91,19 +98,40 @@ export interface Upstream {
    */
   keepAlive(sessions: readonly ActiveSession[]): void;
 
-  /** The client was active. Called at most once per chunk of received bytes. */
-  touch(sessionId: SessionId, timeoutMs: number): void;
-
-  /** Tells a role that expires sessions where a client is, so that it can log the address. */
-  connectedFrom?(sessionId: SessionId, remote: RemoteAddress): void;
-
-  /** Whether this role has expired the session, and its closeSession is not committed yet. */
-  isExpiring?(sessionId: SessionId): boolean;
-
   /**
    * Reports the sessions that were active since the last call, so that this server may go on
-   * answering them. Answered by `ClientService.renewed` once the leader has the report and has
-   * heard from a quorum since.
+   * answering them. Answered by `SessionGate.renewed` once the leader has the report and has heard
+   * from a quorum since.
    */
   renew(sessions: readonly ActiveSession[]): void;
+
+  // The remaining methods exist only if the authority is this server itself.
+
+  /** The client was active. Called at most once per chunk of received bytes. */
+  touch?(sessionId: SessionId, timeoutMs: number): void;
+
+  /** Says where a client is, so that the log of its expiry can name the address. */
+  connectedFrom?(sessionId: SessionId, remote: RemoteAddress): void;
+
+  /** Whether the session has expired, and its closeSession is not committed yet. */
+  isExpiring?(sessionId: SessionId): boolean;
+}
+
+const NO_BODY = Buffer.alloc(0);
+
+/** A request that a server makes itself, and that therefore has no identities. */
+export function ownRequest(
+  owner: ServerId,
+  sessionId: SessionId,
+  op: number,
+  { cxid = 0, body = NO_BODY }: Partial<Pick<WriteRequest, "cxid" | "body">> = {},
+): WriteRequest {
+  return { sessionId, cxid, op, body, authInfo: [], owner };
+}
+
+/** The request that creates a session. Its record is only the timeout. */
+export function creationOf({ sessionId, timeoutMs }: ActiveSession, owner: ServerId): WriteRequest {
+  const body = Buffer.allocUnsafe(4);
+  body.writeInt32BE(timeoutMs);
+  return ownRequest(owner, sessionId, OpCode.createSession, { body });
 }

@@ -1,5 +1,5 @@
-import type { SessionId } from "../../../../spec/vocabulary.ts";
-import type { Txn } from "../../../common/protocol/txn.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
+import type { Txn } from "../../common/protocol/txn.ts";
 
 /**
  * Writes that were submitted to the leader, and whose connection has ended since. Such a write may

@@ -24,28 +24,20 @@ import {
   RENEW_FROM,
   REPORT_WITHIN,
   SEND_AWAY_FROM,
-} from "../../../../spec/serving/lease-renewal.machine.ts";
-import { required } from "../../../common/assert.ts";
-import type { Charts } from "../../../common/charts/chart-runners.ts";
-import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
-import type { HandlersOf } from "../../../common/charts/hot-handlers.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
-import type { Txn } from "../../../common/protocol/txn.ts";
-import { patienceMsOf } from "../../config/config.ts";
-import type { ServingOptions } from "../base/serving-options.ts";
-import type { Upstream } from "../base/upstream.ts";
-import type { ClientConnection } from "./client-connection.ts";
-import { awaitsSession, isServed } from "./connection-table.ts";
-import type { Connections } from "./connections.ts";
+} from "../../../spec/serving/lease-renewal.machine.ts";
+import { required } from "../../common/assert.ts";
+import { compileTable, UNEXPECTED } from "../../common/charts/compiled-table.ts";
+import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import type { Txn } from "../../common/protocol/txn.ts";
+import type { GateOptions, SessionConnection } from "./gate-options.ts";
+import type { Upstream } from "./upstream.ts";
 
 /** Id of the host's timer that runs the chart's delayed transitions. */
 const LEASE_DEADLINE = "lease deadline";
 
 /** Id of the host's timer for a report that cannot wait for the next half tick. */
 const EARLY_REPORT = "early report";
-
-/** The answer to a ping has only a length and a header. */
-const PING_ANSWER_BYTES = 20;
 
 const SEND_AWAY_WARNINGS = {
   unconfirmed: "clients are disconnected, because no leader with a quorum confirms their sessions",
@@ -57,63 +49,61 @@ const SEND_AWAY_WARNINGS = {
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 
 /** The chart's hot event: it is frequent and changes no state, so a handler is called directly. */
-interface LeaseFunctions {
-  CLIENT_HEARD(connection: ClientConnection): void;
+interface LeaseFunctions<C> {
+  CLIENT_HEARD(connection: C): void;
 }
 
 /** One object keeps the leases of all connections of a server. */
-export class Leases {
+export class Leases<C extends SessionConnection> {
   /** State in the lease-renewal chart. */
   state = table.initial;
 
-  readonly #options: ServingOptions & { readonly charts: Charts };
-  readonly #connections: Connections;
+  readonly #options: GateOptions<C>;
 
   /** The handler of CLIENT_HEARD in each state. */
-  readonly #onActivity: readonly (LeaseFunctions["CLIENT_HEARD"] | undefined)[];
+  readonly #onActivity: readonly (LeaseFunctions<C>["CLIENT_HEARD"] | undefined)[];
 
   /** This server's current role, through which it reaches the leader; null between two roles. */
-  #upstream: Upstream | null = null;
+  private upstream: Upstream | null = null;
 
   /** Clients that were active since the last report. */
-  #active: ClientConnection[] = [];
+  private active: C[] = [];
 
   /** Clients in the report that the leader has not confirmed yet. */
-  #reported: ClientConnection[] = [];
+  private reported: C[] = [];
 
   /** Monotonic time since which this server waits for a confirmation, or for a leader. */
-  #waitBeganMs = 0;
+  private waitBeganMs = 0;
 
   /** How long the current leader took for its last confirmation. */
-  #lastWaitMs = 0;
+  private lastWaitMs = 0;
 
   /** Monotonic time of the last `tick`. */
-  #lastTickMs = 0;
+  private lastTickMs = 0;
 
   /** When the timer EARLY_REPORT fires; Infinity if it is not running. */
-  #earlyReportMs = Number.POSITIVE_INFINITY;
+  private earlyReportMs = Number.POSITIVE_INFINITY;
 
   /** Whether output has been held back in this turn that must not wait for a later report. */
-  #isReportUrgent = false;
+  private isReportUrgent = false;
 
-  constructor(options: ServingOptions & { readonly charts: Charts }, connections: Connections) {
+  constructor(options: GateOptions<C>) {
     this.#options = options;
-    this.#connections = connections;
 
-    const handlers: HandlersOf<LeaseHot, LeaseFunctions> = {
+    const handlers: HandlersOf<LeaseHot, LeaseFunctions<C>> = {
       "lease.request": (connection) => this.#requestRenewal(connection),
       // A standalone or read-only server needs no confirmation.
       "lease.grant": (connection) => {
         connection.lease.fromMs = connection.lastActiveMs;
       },
     };
-    this.#onActivity = table.functions<LeaseFunctions, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
+    this.#onActivity = table.functions<LeaseFunctions<C>, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
   }
 
   /** A role starts, or with null, ends. */
   serve(upstream: Upstream | null): void {
-    this.#upstream = upstream;
-    this.#lastWaitMs = 0;
+    this.upstream = upstream;
+    this.lastWaitMs = 0;
 
     if (upstream === null) {
       this.send({ type: "ROLE_ENDED" });
@@ -124,13 +114,13 @@ export class Leases {
     }
 
     // The clients that the last leader has not confirmed are reported to the next one.
-    for (const connection of this.#reported.splice(0)) this.markActive(connection);
-    this.#active = this.#active.filter(({ state }) => isServed[state]);
+    for (const connection of this.reported.splice(0)) this.markActive(connection);
+    this.active = this.active.filter(({ isServed }) => isServed);
     this.tick();
   }
 
   /** The client was active, at the time in its `lastActiveMs`. */
-  markActive(connection: ClientConnection): void {
+  markActive(connection: C): void {
     this.#onActivity[this.state]!(connection);
   }
 
@@ -138,7 +128,7 @@ export class Leases {
    * A client wants to resume its session here. Returns false if it should try another server at
    * once, because the leader's confirmation is overdue.
    */
-  admits({ timeoutMs }: ClientConnection): boolean {
+  admits({ timeoutMs }: C): boolean {
     // Even an empty report shows whether the leader can be reached.
     this.send({ type: "REPORT_DUE" });
     if (!this.awaitsConfirmation) return true;
@@ -148,13 +138,13 @@ export class Leases {
 
   /** When the leader has had enough time to confirm, for a session with this timeout. */
   #leaderOverdueMs(timeoutMs: number): number {
-    const patienceMs = patienceMsOf(this.#options.config);
-    return this.#waitBeganMs + confirmLimitMs(timeoutMs, patienceMs, this.#lastWaitMs);
+    const { patienceMs } = this.#options.settings;
+    return this.waitBeganMs + confirmLimitMs(timeoutMs, patienceMs, this.lastWaitMs);
   }
 
   /** A client has asked for a session, so there is one more deadline. */
   sessionRequested(): void {
-    const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
+    const minTimeoutMs = this.#options.settings.minSessionTimeoutMs;
     this.send({ type: "SESSION_REQUESTED", minTimeoutMs });
   }
 
@@ -168,11 +158,11 @@ export class Leases {
     // There is only one report at a time. While it is unconfirmed, the leader must still learn of
     // active clients, or it would expire their sessions.
     if (this.awaitsConfirmation) {
-      this.#upstream?.keepAlive(
-        this.#active.filter(({ lastActiveMs }) => lastActiveMs >= this.#lastTickMs),
+      this.upstream?.authority?.keepAlive(
+        this.active.filter(({ lastActiveMs }) => lastActiveMs >= this.lastTickMs),
       );
     }
-    this.#lastTickMs = this.#options.environment.monotonicMs();
+    this.lastTickMs = this.#options.environment.monotonicMs();
 
     this.reportActive();
   }
@@ -184,27 +174,26 @@ export class Leases {
   }
 
   /** Whether the lease is young enough for the client to be answered. */
-  isFresh({ lease, timeoutMs }: ClientConnection, nowMs: number): boolean {
+  isFresh({ lease, timeoutMs }: C, nowMs: number): boolean {
     return nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL;
   }
 
   /** Whether the client's output must wait for a new lease. */
-  holdsOutput(connection: ClientConnection, nowMs: number): boolean {
-    const { lease, lastReplyOp, unflushedBytes } = connection;
+  holdsOutput(connection: C, nowMs: number): boolean {
+    const { lease } = connection;
     lease.withholdsOutput = !this.isFresh(connection, nowMs) && this.#needsLease(connection);
     if (!lease.withholdsOutput) return false;
 
     // Only the answer to a ping can wait. But a report helps only a client that has been heard
     // since the last one.
-    const isOnlyPing = lastReplyOp === OpCode.ping && unflushedBytes <= PING_ANSWER_BYTES;
-    this.#isReportUrgent ||= lease.isListed && !isOnlyPing;
+    this.isReportUrgent ||= lease.isListed && !connection.hasOnlyPingReply;
     return true;
   }
 
   /** Whether `holdsOutput` has found output that needs a report at once, since the last call. */
   takeUrgency(): boolean {
-    const isUrgent = this.#isReportUrgent;
-    this.#isReportUrgent = false;
+    const isUrgent = this.isReportUrgent;
+    this.isReportUrgent = false;
     return isUrgent;
   }
 
@@ -212,7 +201,7 @@ export class Leases {
    * The session of this connection has ended with this txn. After an expiry the tree shows no
    * ephemeral node any more, but the unsent output may still say that the client has got one.
    */
-  sessionEnded({ lease }: ClientConnection, { cxid, body }: Txn): void {
+  sessionEnded({ lease }: C, { cxid, body }: Txn): void {
     const isExpiry = cxid === 0;
     const wasOwner = body.type === OpCode.closeSession && body.paths?.length !== 0;
     lease.withholdsOutput = isExpiry && wasOwner;
@@ -220,20 +209,20 @@ export class Leases {
 
   /** Reports the clients that were active without further delay. */
   reportActive(): void {
-    if (this.#active.length > 0) this.send({ type: "REPORT_DUE" });
+    if (this.active.length > 0) this.send({ type: "REPORT_DUE" });
   }
 
   /**
    * Whether the client may own an ephemeral node. While its move is not applied, this server may
    * not know yet of a node that it has created through another server.
    */
-  #needsLease({ state, sessionId, queue }: ClientConnection): boolean {
-    if (!isServed[state]) return false;
-    return queue.awaitsMove || this.#options.database.ownsEphemerals(sessionId);
+  #needsLease({ isServed, awaitsMove, sessionId }: C): boolean {
+    if (!isServed) return false;
+    return awaitsMove || this.#options.database.ownsEphemerals(sessionId);
   }
 
   /** A leader with a quorum has found the session alive, after it was asked at `askedMs`. */
-  regain(connection: ClientConnection, askedMs: number): void {
+  regain(connection: C, askedMs: number): void {
     connection.lease.fromMs = Math.max(connection.lease.fromMs, askedMs);
   }
 
@@ -249,7 +238,7 @@ export class Leases {
     // States with a common parent may share a timer, which then keeps running.
     const timer = table.timers[next];
     if (timer !== table.timers[from]) {
-      const { timers } = this.#options.charts;
+      const { timers } = this.#options;
       if (timer === undefined) {
         timers.clear(LEASE_DEADLINE);
       } else {
@@ -265,7 +254,7 @@ export class Leases {
   #perform(effect: LeaseEffect, nowMs: number): void {
     switch (effect.type) {
       case "confirmationTimer.start":
-        this.#waitBeganMs = nowMs;
+        this.waitBeganMs = nowMs;
         return;
       case "report.send":
         return this.#sendReport();
@@ -279,46 +268,46 @@ export class Leases {
   }
 
   /** Lists the client for the next report, and makes sure that this report comes in time. */
-  #requestRenewal(connection: ClientConnection): void {
+  #requestRenewal(connection: C): void {
     const { lastActiveMs, lease, timeoutMs } = connection;
     if (lease.isListed) return;
     lease.isListed = true;
-    this.#active.push(connection);
+    this.active.push(connection);
 
     // With the usual settings, the next half tick is early enough for a timeout of 12 s or more.
-    const { config, charts, environment } = this.#options;
+    const { settings, timers, environment } = this.#options;
     const limitMs = this.#needsLease(connection)
-      ? ownersReportLimitMs(timeoutMs, patienceMsOf(config))
+      ? ownersReportLimitMs(timeoutMs, settings.patienceMs)
       : timeoutMs * REPORT_WITHIN;
     const dueMs = Math.max(lastActiveMs + limitMs, lease.fromMs + timeoutMs * RENEW_FROM);
-    if (dueMs >= Math.min(this.#lastTickMs + config.tickTimeMs / 2, this.#earlyReportMs)) return;
+    if (dueMs >= Math.min(this.lastTickMs + settings.tickTimeMs / 2, this.earlyReportMs)) return;
 
-    this.#earlyReportMs = dueMs;
-    charts.timers.set(EARLY_REPORT, Math.max(0, dueMs - environment.monotonicMs()), () => {
-      this.#earlyReportMs = Number.POSITIVE_INFINITY;
+    this.earlyReportMs = dueMs;
+    timers.set(EARLY_REPORT, Math.max(0, dueMs - environment.monotonicMs()), () => {
+      this.earlyReportMs = Number.POSITIVE_INFINITY;
       this.reportActive();
     });
   }
 
   #sendReport(): void {
-    this.#reported = this.#active.splice(0);
-    for (const connection of this.#reported) {
+    this.reported = this.active.splice(0);
+    for (const connection of this.reported) {
       connection.lease.isListed = false;
       connection.lease.reportedMs = connection.lastActiveMs;
     }
 
     const upstream = required(
-      this.#upstream,
+      this.upstream,
       "Active sessions are reported only while this server is serving clients.",
     );
-    upstream.renew(this.#reported);
+    upstream.authority?.renew(this.reported);
   }
 
   /** The leader has confirmed the report. */
   #extend(nowMs: number): void {
-    this.#lastWaitMs = nowMs - this.#waitBeganMs;
+    this.lastWaitMs = nowMs - this.waitBeganMs;
 
-    for (const connection of this.#reported.splice(0)) {
+    for (const connection of this.reported.splice(0)) {
       if (nowMs < connection.lease.fromMs + connection.timeoutMs) {
         // The leader's timeout started later than the reported activity, so this is on the safe
         // side.
@@ -333,13 +322,13 @@ export class Leases {
    * The client's lease has run out, so its session may have expired before the report arrived. A
    * confirmation does not tell.
    */
-  #lapsed(connection: ClientConnection, nowMs: number): void {
+  #lapsed(connection: C, nowMs: number): void {
     if (this.#needsLease(connection)) {
       // The client finds out when it reconnects.
-      this.#connections.step(connection, "LEASE_ENDED");
-    } else if (isServed[connection.state]) {
+      this.#options.clients.sendAway(connection, "unconfirmed");
+    } else if (connection.isServed) {
       // The client stays, but without a new lease its first ephemeral node would disconnect it.
-      this.#upstream?.checkSession(connection, (isAlive) => {
+      this.upstream?.authority?.checkSession(connection, (isAlive) => {
         if (isAlive) this.regain(connection, nowMs);
       });
     }
@@ -349,17 +338,18 @@ export class Leases {
    * Disconnects the clients whose deadlines have passed, and tells the chart when the next is due.
    */
   #sendAway(nowMs: number): void {
-    const { bySession } = this.#connections;
+    const { clients } = this.#options;
+    const { bySession } = clients;
     const countBefore = bySession.size;
 
     // The confirmation may have arrived, behind commits that this server has yet to apply.
-    const reason = this.#upstream?.isBehind ? "behind" : "unconfirmed";
+    const reason = this.upstream?.isBehind ? "behind" : "unconfirmed";
 
     let nextDeadlineMs = Number.POSITIVE_INFINITY;
     for (const connection of bySession.values()) {
       const deadlineMs = this.#deadlineOf(connection, nowMs);
       if (deadlineMs <= nowMs) {
-        this.#connections.step(connection, "LEASE_ENDED", reason);
+        clients.sendAway(connection, reason);
       } else {
         nextDeadlineMs = Math.min(nextDeadlineMs, deadlineMs);
       }
@@ -368,7 +358,7 @@ export class Leases {
     if (nextDeadlineMs === Number.POSITIVE_INFINITY) {
       this.send({ type: "NO_CLIENT_REMAINS" });
     } else {
-      const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
+      const minTimeoutMs = this.#options.settings.minSessionTimeoutMs;
       this.send({ type: "CLIENTS_REMAIN", nextDeadlineInMs: nextDeadlineMs - nowMs, minTimeoutMs });
     }
 
@@ -378,7 +368,7 @@ export class Leases {
     this.#options.logger({
       level: "warn",
       message: SEND_AWAY_WARNINGS[reason],
-      data: { count, waitedMs: Math.round(nowMs - this.#waitBeganMs) },
+      data: { count, waitedMs: Math.round(nowMs - this.waitBeganMs) },
     });
   }
 
@@ -387,25 +377,24 @@ export class Leases {
    * report. For a client that waits to resume its session, only the second condition counts. One
    * that waits for a new session has nothing to lose, and stays as long as a reader.
    */
-  #deadlineOf(connection: ClientConnection, nowMs: number): number {
-    const { state, timeoutMs, lease, queue, lastReplyMs, handshake } = connection;
+  #deadlineOf(connection: C, nowMs: number): number {
+    const { timeoutMs, lease, lastReplyMs } = connection;
     const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
-    if (awaitsSession[state] && !handshake.createsSession) return leaderOverdueMs;
+    if (connection.awaitsSession && !connection.createsSession) return leaderOverdueMs;
 
     const leaseOldMs = lease.fromMs + timeoutMs * SEND_AWAY_FROM;
     if (this.#needsLease(connection)) return Math.max(leaseOldMs, leaderOverdueMs);
 
     // A client whose write is stuck gets no answers, so it is better off at another server too.
-    if (queue.length > 0) {
+    if (connection.isBusy) {
       const waitedLongMs = lastReplyMs + timeoutMs * SEND_AWAY_FROM;
       return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
     }
 
     // A reader stays exactly as long as at an Apache learner, which lets its clients go when the
     // leader has been silent for syncLimit. Waiting for the next leader could cost its session.
-    const { syncLimitTicks, tickTimeMs } = this.#options.config;
-    const leaderHeardMs = this.#upstream?.leaderHeardMs ?? Number.POSITIVE_INFINITY;
-    const deadlineMs = leaderHeardMs + syncLimitTicks * tickTimeMs;
+    const leaderHeardMs = this.upstream?.leaderHeardMs ?? Number.POSITIVE_INFINITY;
+    const deadlineMs = leaderHeardMs + this.#options.settings.syncLimitMs;
 
     // It is looked at again before that, because it may have written by then.
     return Math.min(deadlineMs, nowMs + timeoutMs * CONFIRM_WITHIN);

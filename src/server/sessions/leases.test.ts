@@ -3,13 +3,13 @@ import { describe, expect, test } from "vitest";
 import {
   chartsWithoutTimers,
   StandaloneServer,
-} from "../../../../harness/in-memory/standalone-server.ts";
-import { create, exists, ping, remove, setData } from "../../../../harness/wire/raw-requests.ts";
-import type { Effects } from "../../../common/io/inputs-and-effects.ts";
-import { Timers } from "../../../common/io/timers.ts";
-import { OpCode } from "../../../common/protocol/opcodes.ts";
-import type { ServingConfig } from "../base/serving-options.ts";
-import type { WriteRequest } from "../base/upstream.ts";
+} from "../../../harness/in-memory/standalone-server.ts";
+import { create, exists, ping, remove, setData } from "../../../harness/wire/raw-requests.ts";
+import type { Effects } from "../../common/io/inputs-and-effects.ts";
+import { Timers } from "../../common/io/timers.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import type { ServingConfig } from "../requests/base/serving-options.ts";
+import type { WriteRequest } from "./upstream.ts";
 
 const EPHEMERAL = { flags: 1 };
 
@@ -45,10 +45,10 @@ function follower(owns: "a lock" | "nothing" = "a lock", config: Partial<Serving
     return firedCount;
   };
 
-  const tick = (): void => server.turn(() => server.service.leases.tick());
+  const tick = (): void => server.turn(() => server.service.sessions.leases.tick());
 
   const confirm = (): void => {
-    server.service.renewed();
+    server.service.sessions.renewed();
     server.endTurn();
   };
 
@@ -164,7 +164,7 @@ test("a confirmation that has waited while the server was frozen keeps the clien
   client.ask(...ping);
   tick();
   server.time.ms += 2500;
-  server.service.leases.fire();
+  server.service.sessions.leases.fire();
   confirm();
   expect(client.closed).toBe(false);
 });
