@@ -76,6 +76,37 @@ describe("a watch that fires properly", () => {
   });
 });
 
+test("an unanswered multi may create a znode and change it", () => {
+  const ops = [
+    { op: "create", args: { path: "/a", data: "first" } },
+    { op: "setData", args: { path: "/a", data: "second" } },
+  ];
+  const stat = { czxid: 1, mzxid: 1, version: 1 };
+  const { verdict } = judge(
+    call(1, "multi", { ops }, LOST),
+    call(2, "getData", { path: "/a" }, { zxid: 1, res: { data: "second", stat } }),
+  );
+  expect(verdict).toBe("valid");
+});
+
+test("a sequential create in a multi may have an ACL that hides its event", () => {
+  const verdictWith = (id: string) => {
+    const acl = [{ scheme: id === "anyone" ? "world" : "digest", id, perms: 31 }];
+    const ops = [
+      { op: "create", args: { path: "/n-", data: "", mode: "persistentSequential", acl } },
+    ];
+    const path = "/n-0000000000";
+    return judge(
+      call(2, "addWatch", { path, mode: "persistent" }, { zxid: 0 }),
+      call(1, "multi", { ops }, { zxid: 1, res: { results: [{ op: "create", path }] } }),
+      call(2, "exists", { path }, { zxid: 1, res: { stat: { czxid: 1 } } }),
+    ).verdict;
+  };
+
+  expect(verdictWith("ann:secret")).toBe("valid");
+  expect(verdictWith("anyone")).toBe("violation");
+});
+
 describe("znodes that are older than the history", () => {
   const CASES: Record<string, (zxid: (n: number) => number | undefined) => Call[]> = {
     "a create below one": (at) => [

@@ -43,7 +43,7 @@ export async function finalPhase(
     ),
   );
 
-  for (const client of clients) await readAll(client);
+  for (const client of clients) await readAll(cluster, client);
   for (const client of clients) await workloadContext.close(client);
 
   const findings = await sameZxid(cluster);
@@ -68,9 +68,15 @@ async function onlyOn(
 }
 
 /** Syncs, and then reads the tree level by level, except for /zookeeper. */
-async function readAll(client: RecordedClient): Promise<void> {
+async function readAll(cluster: Testbed, client: RecordedClient): Promise<void> {
   const { zk } = client;
-  await zk.sync("/");
+
+  // On a busy machine, the ensemble may lose its leader once more without any fault.
+  const untilMs = cluster.timeoutClockMs() + CAUGHT_UP_WITHIN_MS;
+  while ((await attempt(() => zk.sync("/").then(() => true))) === null) {
+    if (cluster.timeoutClockMs() > untilMs) throw new Error("A server answers no sync.");
+    await cluster.time.sleep(50);
+  }
 
   let level = ["/"];
   for (let read = 0; level.length > 0 && read < MAX_NODES; read += level.length) {

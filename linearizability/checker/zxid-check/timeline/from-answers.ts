@@ -199,7 +199,9 @@ class BlackBox {
       const data = operations.op[i] === Op.getData ? operations.data[i]! : undefined;
 
       if (czxid > 0 && !this.#taken.has(czxid)) {
-        const first = mzxid === czxid ? data : undefined;
+        // A multi can create a znode and change it, with one zxid.
+        const version = operations.stats[row * STAT_WIDTH + StatOffset.version]!;
+        const first = version === 0 ? data : undefined;
         this.#explain({ path, kind: "create", zxid: czxid, data: first, seenBy: i });
       }
       if (mzxid > czxid && !this.#taken.has(mzxid)) {

@@ -3,13 +3,14 @@
  * (watches.ts) then compares them with the events that the clients received.
  */
 
-import { bisector } from "d3-array";
+import { bisector, group } from "d3-array";
 import type { Change } from "../../../../spec/models/znode-tree.ts";
 import { parentOf } from "../../../../spec/models/znode-tree.ts";
 import type { Acl } from "../../../../spec/vocabulary.ts";
 import type { WatchEvent } from "../../../history/format.ts";
 import type { History } from "../../../history/history.ts";
 import { isWrite, Op, type Operations, Outcome } from "../../../history/operations.ts";
+import { withoutNumber } from "../requests/effects.ts";
 import type { HiddenTxns } from "../timeline/hidden-txns.ts";
 import type { Timeline } from "../timeline/timeline.ts";
 import type { UncertainState } from "../timeline/uncertain-state.ts";
@@ -65,6 +66,12 @@ export class WatchedChanges {
 
   /** Without logs, a znode may have had any ACL that a request has asked for, even a lost one. */
   #addRequestedAcls({ count, op, outcome, path, created, extra }: Operations): void {
+    // A request for a sequential znode names only the beginning of its path.
+    const numbered = group(
+      new Set([...this.#changes.keys(), ...this.#below.keys()]),
+      withoutNumber,
+    );
+
     for (let i = 0; i < count; i++) {
       if (!isWrite(op[i]!) || outcome[i] === Outcome.fail) continue;
 
@@ -75,7 +82,11 @@ export class WatchedChanges {
 
       for (const target of targets) {
         if (target.acl === undefined || !target.path.startsWith("/")) continue;
-        for (const list of this.#listsFor(target.path)) this.#addAcl(list, target.acl);
+
+        const paths = [target.path, ...(numbered.get(target.path) ?? [])];
+        for (const list of paths.flatMap((one) => this.#listsFor(one))) {
+          this.#addAcl(list, target.acl);
+        }
       }
     }
   }
