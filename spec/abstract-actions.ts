@@ -47,6 +47,9 @@ type LeaseAction =
   | "renewLease"
   | "answer";
 
+/** The connections of a session (spec/proof/moves.ts). */
+type MoveAction = "attach" | "forward" | "admit" | "reportExpired";
+
 /** The name of an action of the proof. */
 export type ActionName =
   | ElectionAction
@@ -55,7 +58,8 @@ export type ActionName =
   | BroadcastAction
   | FailureAction
   | RepairAction
-  | LeaseAction;
+  | LeaseAction
+  | MoveAction;
 
 /**
  * The `meta` that names the actions which a part of a chart implements. Its meaning depends on that

@@ -34,13 +34,15 @@ import {
   STORAGE_EVENTS,
   SUSPICION_EVENTS,
   TRANSFER_EVENTS,
+  WRITE_ACCESS_EVENTS,
 } from "./event-sources.ts";
 import { peerMachine } from "./peer/peer.machine.ts";
 import { contenderMachine } from "./recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "./serving/forwarded-write.machine.ts";
-import { leaseRenewalMachine } from "./serving/lease-renewal.machine.ts";
 import { servingMachine } from "./serving/serving.machine.ts";
+import { leaseRenewalMachine } from "./session/lease-renewal.machine.ts";
 import { sessionMachine } from "./session/session.machine.ts";
+import { writeAccessMachine } from "./session/write-access.machine.ts";
 import { recoveryMachine } from "./storage/recovery.machine.ts";
 import { storageMachine } from "./storage/storage.machine.ts";
 import { suspicionMachine } from "./suspicion/suspicion.machine.ts";
@@ -161,6 +163,13 @@ export const charts: readonly Chart[] = [
     machine: sessionMachine,
     sources: SESSION_EVENTS,
     origin: "ZooKeeper (ATC 2010), sections 2.1 and 4.4; SessionTrackerImpl.java",
+  },
+  {
+    role: "Sessions",
+    title: "Whether a connection may still write after its session has moved; one per socket.",
+    machine: writeAccessMachine,
+    sources: WRITE_ACCESS_EVENTS,
+    origin: "Not in Apache ZooKeeper; decision 9",
   },
   {
     role: "Storage",

@@ -15,9 +15,10 @@ import type { ReconfigEvent } from "./ensemble/reconfig.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { ContenderEvent } from "./recipes/contender.machine.ts";
 import type { ForwardedWriteEvent } from "./serving/forwarded-write.machine.ts";
-import type { LeaseEvent } from "./serving/lease-renewal.machine.ts";
 import type { ServingEvent } from "./serving/serving.machine.ts";
+import type { LeaseEvent } from "./session/lease-renewal.machine.ts";
 import type { SessionEvent } from "./session/session.machine.ts";
+import type { WriteAccessEvent } from "./session/write-access.machine.ts";
 import type { RecoveryEvent } from "./storage/recovery-setup.ts";
 import type { StorageEvent } from "./storage/storage.machine.ts";
 import type { SuspicionEvent } from "./suspicion/suspicion.machine.ts";
@@ -201,6 +202,10 @@ export const LEASE_EVENTS: Sources<LeaseEvent> = {
   STARTED_ALONE: "inside",
   ROLE_ENDED: "inside",
   CLIENT_HEARD: "wire",
+  OUTPUT_READY: "inside",
+  RESPONSE_HELD: "inside",
+  LEASE_INSPECTED: "clock",
+  SESSION_EXPIRING: "wire",
   REPORT_DUE: "inside",
   REPORT_CONFIRMED: "wire",
   SESSION_REQUESTED: "wire",
@@ -232,16 +237,28 @@ export const SERVER_CONNECTION_EVENTS: Sources<ServerConnectionEvent> = {
 };
 
 export const SESSION_EVENTS: Sources<SessionEvent> = {
-  SESSION_OPENED: "inside",
+  CREATE_PROPOSED: "inside",
+  INHERITED: "inside",
   KEPT_LOCAL: "inside",
-  UPGRADED: "inside",
   TOUCHED: "wire",
+  RESUMED: "wire",
   WRITE: "wire",
-  REATTACHED: "wire",
-  MOVED: "wire",
-  DEADLINE_PASSED: "clock",
-  CLOSE_PREPARED: "inside",
+  FLOOR_RAISED: "wire",
+  TIME_LOST: "clock",
+  CLOSE_PROPOSED: "inside",
+  SESSION_OPENED: "inside",
   SESSION_CLOSED: "inside",
+  UPGRADED: "inside",
+  CLOSED_HERE: "wire",
+  WRITE_LOST: "inside",
+  ROLE_STARTED: "inside",
+};
+
+export const WRITE_ACCESS_EVENTS: Sources<WriteAccessEvent> = {
+  RESUMED: "wire",
+  MOVE_APPLIED: "inside",
+  INPUT_EXHAUSTED: "inside",
+  WRITE: "wire",
 };
 
 export const RECOVERY_EVENTS: Sources<RecoveryEvent> = {

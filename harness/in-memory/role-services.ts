@@ -47,6 +47,7 @@ export class TestRoleServices {
       membership: FIXED_MEMBERSHIP,
       identity: null,
       secret: null,
+      floor: null,
       history: null,
       limits: {
         tickTimeMs: 2000,

@@ -1,6 +1,6 @@
 /**
  * The part of a server that serves clients, without I/O and without replication, for unit tests. It
- * has the real ClientService, Prepare, SessionTracker and Database. In place of the ensemble (the
+ * has the real ClientService, Prepare, SessionAuthority and Database. In place of the ensemble (the
  * service's "upstream"), it commits writes itself: at once, or when the test says so. Its clients
  * send raw bytes.
  */
@@ -10,7 +10,6 @@ import { ChartRunners, type Charts } from "../../src/common/charts/chart-runners
 import type { Environment, LogMessage } from "../../src/common/io/environment.ts";
 import type { Effect, Effects } from "../../src/common/io/inputs-and-effects.ts";
 import { Timers } from "../../src/common/io/timers.ts";
-import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { decodeTxn, type Txn } from "../../src/common/protocol/txn.ts";
 import { ServerCounters } from "../../src/common/telemetry/counters.ts";
 import type { Stopwatch } from "../../src/common/time-slice.ts";
@@ -19,7 +18,8 @@ import type { Audit } from "../../src/server/requests/audit.ts";
 import type { ServingConfig } from "../../src/server/requests/base/serving-options.ts";
 import { ClientService } from "../../src/server/requests/client-service.ts";
 import { Prepare } from "../../src/server/requests/write/prepare.ts";
-import { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
+import { SessionAuthority } from "../../src/server/sessions/authority.ts";
+import type { SessionTracker } from "../../src/server/sessions/session-tracker.ts";
 import type {
   ActiveSession,
   AuthorityLink,
@@ -106,12 +106,11 @@ export class StandaloneServer implements Upstream, AuthorityLink {
   readonly asksQuorum = true;
   readonly time = new FakeTime();
   readonly database: Database;
-  readonly tracker: SessionTracker;
-  readonly prepare: Prepare;
+  prepare!: Prepare;
   readonly counters = new ServerCounters(0);
   readonly service: ClientService;
   readonly logMessages: LogMessage[] = [];
-  /** The events that the session tracker's chart did not expect. */
+  /** The events that the session chart did not expect. */
   readonly unexpected: string[] = [];
   readonly serverId = 1 as ServerId;
   mode: Upstream["mode"] = "standalone";
@@ -134,6 +133,8 @@ export class StandaloneServer implements Upstream, AuthorityLink {
   /** Entries that a log would contain. */
   readonly entries: Buffer[] = [];
 
+  readonly #settings: ServingConfig;
+  #sessions!: SessionAuthority;
   #waiting: Waiting[] = [];
   #nextSocket = 1;
   readonly #clients = new Map<number, StandaloneClient>();
@@ -151,12 +152,7 @@ export class StandaloneServer implements Upstream, AuthorityLink {
       extendedTypes: settings.extendedTypesEnabled,
     });
 
-    const unexpected = (state: string, event: string): void => {
-      this.unexpected.push(`${event} in ${state}`);
-    };
-    this.tracker = new SessionTracker({ tickTimeMs: 2000, unexpected });
-    this.prepare = new Prepare(this.database, this.tracker, settings, this.time);
-
+    this.#settings = settings;
     this.service = new ClientService({
       charts,
       database: this.database,
@@ -171,8 +167,44 @@ export class StandaloneServer implements Upstream, AuthorityLink {
       audit,
     });
 
+    this.#lead();
     this.service.chart.start();
     if (opens) this.service.open(this);
+  }
+
+  get tracker(): SessionTracker {
+    return this.#sessions.tracker;
+  }
+
+  /** Creates the objects of a new role. */
+  #lead(): void {
+    const options = {
+      self: this.serverId,
+      tickTimeMs: this.#settings.tickTimeMs,
+      floorMs: () => 0,
+      database: this.database,
+      gate: this.service.sessions,
+      environment: this.time,
+      counters: this.counters,
+      logger: () => {},
+      unexpected: (_: string, state: string, event: string) => {
+        this.unexpected.push(`${event} in ${state}`);
+      },
+    };
+    this.#sessions = new SessionAuthority(options, {
+      mode: "standalone",
+      mayPropose: true,
+      hasRoom: true,
+      inOrder: (task) => task(),
+      propose: (request) => {
+        this.submit(request);
+        return this.zxid;
+      },
+      afterQuorum: (complete) => complete(),
+      afterCommit: (complete) => complete(),
+      watchPings: () => () => true,
+    });
+    this.prepare = new Prepare(this.database, this.tracker, this.#settings, this.time);
   }
 
   // ---- Upstream: what the service asks of the ensemble
@@ -195,25 +227,19 @@ export class StandaloneServer implements Upstream, AuthorityLink {
   }
 
   revalidate(sessionId: SessionId, timeoutMs: number): void {
-    if (!this.revalidates) return;
-    const valid = this.tracker.revalidate(sessionId, timeoutMs, this.serverId, this.time.ms);
-    this.service.sessions.revalidated(sessionId, valid);
-  }
-
-  checkSession({ sessionId }: ActiveSession, answer: (isAlive: boolean) => void): void {
-    answer(this.database.sessions.has(sessionId));
+    if (this.revalidates) this.#sessions.revalidate(sessionId, timeoutMs);
   }
 
   keepAlive(sessions: readonly ActiveSession[]): void {
-    for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
+    this.#sessions.keepAlive(sessions);
   }
 
   renew(): void {
-    this.service.sessions.renewed();
+    this.#sessions.renew();
   }
 
-  touch(sessionId: SessionId, timeoutMs: number): void {
-    this.tracker.touch(sessionId, timeoutMs, this.time.ms);
+  touch(sessionId: SessionId, timeoutMs: number): boolean {
+    return this.#sessions.touch(sessionId, timeoutMs);
   }
 
   // ---- what the test does in place of the ensemble
@@ -234,6 +260,7 @@ export class StandaloneServer implements Upstream, AuthorityLink {
 
   /** Applies a committed txn, and lets the service answer its client. */
   apply(txn: Txn): void {
+    this.#sessions.committed(txn);
     const result = this.database.apply(txn);
     assert(
       this.database.agreesWith(txn.digest),
@@ -242,23 +269,13 @@ export class StandaloneServer implements Upstream, AuthorityLink {
     );
 
     this.prepare.records.applied(txn.zxid);
-    this.tracker.applied(txn);
     this.service.committed(txn, result);
   }
 
   /** Advances the clock and closes expired sessions. */
   pass(ms: number): void {
     this.time.ms += ms;
-    for (const sessionId of this.tracker.expire(this.time.ms)) {
-      this.submit({
-        sessionId,
-        cxid: 0,
-        op: OpCode.closeSession,
-        body: Buffer.alloc(0),
-        authInfo: [],
-        owner: this.serverId,
-      });
-    }
+    while (this.tracker.mayHaveDue(this.time.ms)) this.tracker.expireNext(this.time.ms);
     this.endTurn();
   }
 
@@ -275,8 +292,7 @@ export class StandaloneServer implements Upstream, AuthorityLink {
     }
     this.#waiting = [];
 
-    this.prepare.reset();
-    this.tracker.restart(this.database.sessions, this.time.ms);
+    this.#lead();
     this.service.open(this);
   }
 

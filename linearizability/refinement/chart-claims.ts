@@ -23,9 +23,18 @@ const MACHINES: Readonly<Record<string, AnyStateMachine>> = {
 
 /**
  * No chart need name these. A repair that an earlier process began can reach the disk at any time,
- * and the others depend on times alone.
+ * and the others belong to the charts of sessions, whose steps are not traced.
  */
-const UNNAMED: readonly ActionName[] = ["giveUpFiles", "follow", "grantLease", "answer"];
+const UNNAMED: readonly ActionName[] = [
+  "giveUpFiles",
+  "follow",
+  "grantLease",
+  "answer",
+  "attach",
+  "forward",
+  "admit",
+  "reportExpired",
+];
 
 /**
  * The transitions with claims that were taken in the current step of a chart. One set is enough for
@@ -65,9 +74,9 @@ export class ChartClaims implements Judge {
   }
 
   /** Forgets the charts of the previous process. Work that they started may still complete. */
-  processStarts(): void {
+  processStarts(state = "recovering"): void {
     this.#states.clear();
-    this.#lastOfPeer = "peer: recovering";
+    this.#lastOfPeer = `peer: ${state}`;
     this.#hot = new Map();
   }
 

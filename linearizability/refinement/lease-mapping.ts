@@ -7,14 +7,14 @@
  * The parameters are named as in the proof: s is a server, l a leader, e an epoch, x the number of
  * a session, t a time, and q a set of servers.
  */
-import { followedAt, now, reportedAt } from "../../spec/proof/lease.ts";
-import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
+import { followedAt, hasLease, leaseFrom, now, reportedAt } from "../../spec/proof/lease.ts";
+import { leaseRenewalMachine } from "../../spec/session/lease-renewal.machine.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";
 import { compileTable } from "../../src/common/charts/compiled-table.ts";
 import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { MOVE_CXID, type Txn } from "../../src/common/protocol/txn.ts";
+import type { Txn } from "../../src/common/protocol/txn.ts";
 import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
 import { isServed } from "../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -22,43 +22,10 @@ import type { SessionTracker } from "../../src/server/sessions/session-tracker.t
 import type { Actor } from "./actor.ts";
 import type { ChartClaims } from "./chart-claims.ts";
 import { before } from "./intercept.ts";
+import type { Sessions } from "./sessions.ts";
 import type { Uncovered } from "./uncovered.ts";
 
 const LEASE_STATES = compileTable(leaseRenewalMachine, { runsTimers: true }).states;
-
-/**
- * The sessions of a run that the proof is about: global ones, until their clients close them or
- * change their timeouts.
- */
-export class Sessions {
-  /** The id and the timeout of each session, by its number. */
-  readonly ids: SessionId[] = [];
-  readonly timeoutsMs: number[] = [];
-
-  /** For each history whose last txn expires a session, the number of that session. */
-  readonly expiries = new Map<number, number>();
-  readonly expiryHistories: number[] = [];
-
-  /** The number of each session that is being checked. */
-  readonly numbers = new Map<SessionId, number>();
-
-  /** The shortest timeout that a client has asked for, perhaps before its session was global. */
-  readonly shortestAskedMs = new Map<SessionId, number>();
-
-  /** Until its upgrade is committed, a local session needs no lease. */
-  readonly everGlobal = new Set<SessionId>();
-
-  /** Sessions that their clients have closed. A deposed leader may still propose their upgrade. */
-  readonly closed = new Set<SessionId>();
-
-  isStopped = false;
-
-  /** Stops checking leases, because an assumption of the proof no longer holds. */
-  stop(): void {
-    this.isStopped = true;
-    this.numbers.clear();
-  }
-}
 
 export interface LeaseMappingOptions {
   readonly server: Server;
@@ -102,24 +69,15 @@ export class LeaseMapping {
       );
       send(event);
 
+      const action = event.expiring === null ? "renewLease" : "grantLease";
       options.claims.during(leaseRenewalMachine, state, event.type, () => {
         // A server that makes a lease older only uses less of it.
         for (const connection of connections) {
           if (connection.lease.fromMs > this.#leases.get(connection)!) {
-            this.#lease("renewLease", connection);
+            this.#lease(action, connection);
           }
         }
       });
-    };
-
-    // A lease that has run out begins anew, like that of a new connection.
-    const regain = leases.regain.bind(leases);
-    leases.regain = (connection, askedMs) => {
-      const isChecked = this.#leased(connection) !== undefined;
-      regain(connection, askedMs);
-      if (isChecked && connection.lease.fromMs > this.#leases.get(connection)!) {
-        this.#lease("grantLease", connection);
-      }
     };
   }
 
@@ -127,12 +85,12 @@ export class LeaseMapping {
    * The process begins to serve in epoch e. A leader tracks all sessions of its tree from now on.
    */
   serves(e: number, { isLeader }: { readonly isLeader: boolean }): void {
-    const { server, sessions } = this.#options;
+    const { server } = this.#options;
     this.#epoch = e;
     if (!isLeader) return;
 
     for (const [id] of server.database.sessions) {
-      this.#asLeader("track", sessions.numbers.get(id as SessionId));
+      this.#asLeader("track", id as SessionId);
     }
   }
 
@@ -141,55 +99,34 @@ export class LeaseMapping {
    * is used.
    */
   watchTracker(): void {
-    const { server, sessions, claims } = this.#options;
+    const { server, claims } = this.#options;
     const tracker = server.member.primary?.authority.tracker;
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
 
-    // With local sessions, the tracker of a role that has ended is still told of clients.
-    before(tracker, "touch", (id) => {
-      const isCurrent = server.member.primary?.authority.tracker === tracker;
-      if (isCurrent) this.#asLeader("touch", sessions.numbers.get(id));
+    before(tracker, "touch", (id) => this.#asLeader("touch", id));
+    before(tracker, "resume", ({ sessionId }) => this.#asLeader("touch", sessionId));
+    before(tracker, "send", (id, { type }) => {
+      if (!type.startsWith("xstate.after")) return;
+      claims.during(sessionMachine, "live", type, () => this.#asLeader("expire", id));
     });
-
-    const expire = tracker.expire.bind(tracker);
-    tracker.expire = (nowMs) => {
-      const expired = expire(nowMs);
-      for (const id of expired) {
-        claims.during(sessionMachine, "alive", "DEADLINE_PASSED", () =>
-          this.#asLeader("expire", sessions.numbers.get(id)),
-        );
-      }
-      return expired;
-    };
   }
 
-  /** Records a txn that creates or closes a session. To be called before the action `propose`. */
-  proposes(history: number, { sessionId, cxid, body }: Txn): void {
+  /** To be called for a txn after `MoveMapping.proposes`, and before the action `propose`. */
+  proposes({ sessionId, cxid, body }: Txn): void {
     const { sessions, leaveOut } = this.#options;
-    const { ids, numbers, timeoutsMs, expiries, expiryHistories, closed, isStopped } = sessions;
-    if (cxid === MOVE_CXID) leaveOut("move");
+    const session = sessions.get(sessionId);
+    if (session === undefined) return;
 
-    if (body.type === OpCode.createSession && !isStopped && !closed.has(sessionId)) {
+    if (body.type === OpCode.createSession) {
       const isShortened = (sessions.shortestAskedMs.get(sessionId) ?? Infinity) < body.timeOut;
-      if (!numbers.has(sessionId) && !isShortened) {
-        numbers.set(sessionId, timeoutsMs.length);
-        ids.push(sessionId);
-        timeoutsMs.push(body.timeOut);
-      }
       if (isShortened) leaveOut("changed timeout");
-      this.#asLeader("track", numbers.get(sessionId));
+      if (isShortened || sessions.closed.has(sessionId)) session.hasLeases = false;
+      this.#asLeader("track", sessionId);
     }
 
-    if (body.type !== OpCode.closeSession || !numbers.has(sessionId)) return;
-
-    // A closeSession with cxid 0 is an expiry, unless the client has sent one with that xid.
-    if (cxid === 0 && !closed.has(sessionId)) {
-      expiries.set(history, numbers.get(sessionId)!);
-      expiryHistories.push(history);
-    } else {
-      numbers.delete(sessionId);
-      closed.add(sessionId);
+    if (body.type === OpCode.closeSession && (cxid !== 0 || sessions.closed.has(sessionId))) {
+      session.hasLeases = false;
     }
   }
 
@@ -227,10 +164,13 @@ export class LeaseMapping {
     const { peer } = server.member;
     const { state, sessionId } = connection;
 
-    if (peer.hasTag("established") && server.database.sessions.has(sessionId)) {
-      sessions.everGlobal.add(sessionId);
+    const session = sessions.get(sessionId);
+    if (session !== undefined && peer.hasTag("serving")) {
+      session.isCommitted ||= server.database.sessions.has(sessionId);
     }
-    const mayBeLocal = server.config.localSessionsEnabled && !sessions.everGlobal.has(sessionId);
+
+    // Until its upgrade is committed, a local session needs no lease.
+    const mayBeLocal = server.config.localSessionsEnabled && !session?.isCommitted;
     if (!isServed[state] || peer.matches("looking.readOnly")) return undefined;
     if (mayBeLocal) {
       if (!this.#local.has(connection)) this.#options.leaveOut("local session");
@@ -238,8 +178,13 @@ export class LeaseMapping {
       return undefined;
     }
 
-    const x = sessions.numbers.get(sessionId);
-    if (x !== undefined && !this.#leases.has(connection)) this.#lease("grantLease", connection);
+    // A standalone server renews a lease without a report.
+    const x = sessions.leased(sessionId);
+    const isRenewed =
+      server.config.standalone && connection.lease.fromMs > this.#leases.get(connection)!;
+    if (x !== undefined && (isRenewed || !this.#leases.has(connection))) {
+      this.#lease("grantLease", connection);
+    }
     return x;
   }
 
@@ -249,11 +194,14 @@ export class LeaseMapping {
     const t = connection.lease.fromMs + clockZeroMs;
 
     // The check may have stopped at an earlier connection of the same report.
-    const x = sessions.numbers.get(connection.sessionId);
+    const x = sessions.leased(connection.sessionId);
     if (x === undefined) return;
 
     this.#leases.set(connection, connection.lease.fromMs);
     this.#advanceTime();
+
+    // A new connection may use less of the lease that its session has here.
+    if (actor.get(hasLease, actor.id, x) && t < actor.get(leaseFrom, actor.id, x)) return;
 
     // A lease from time t rests on the servers that were still in the epoch at t or later.
     const q = actor.serversWhere((s) => actor.get(followedAt, s, e) >= t);
@@ -261,10 +209,12 @@ export class LeaseMapping {
   }
 
   /** Takes an action of the leader, unless the session is not being checked. */
-  #asLeader(action: "track" | "touch" | "expire", x: number | undefined): void {
+  #asLeader(action: "track" | "touch" | "expire", id: SessionId): void {
+    const { actor, sessions } = this.#options;
+    const x = sessions.leased(id);
     if (x === undefined) return;
 
-    const { actor } = this.#options;
+    if (action === "track") sessions.focus(sessions.get(id)!);
     this.follows(this.#epoch);
     this.#advanceTime(action === "touch" ? actor.get(reportedAt, this.#epoch, x) : 0);
     actor.take(action, { l: actor.id, e: this.#epoch, x });
@@ -272,10 +222,13 @@ export class LeaseMapping {
 
   /** Stops checking each session whose timeout has changed, which the proof does not cover. */
   #forgetNewTimeouts(): void {
-    const { numbers, timeoutsMs } = this.#options.sessions;
-    for (const { sessionId, timeoutMs } of this.#options.server.service.connections()) {
-      const hasChanged = timeoutMs !== timeoutsMs[numbers.get(sessionId) ?? -1];
-      if (hasChanged && numbers.delete(sessionId)) this.#options.leaveOut("changed timeout");
+    const { server, sessions, leaveOut } = this.#options;
+    for (const { sessionId, timeoutMs } of server.service.connections()) {
+      const x = sessions.leased(sessionId);
+      if (x === undefined || timeoutMs === sessions.timeoutsMs[x]) continue;
+
+      sessions.get(sessionId)!.hasLeases = false;
+      leaveOut("changed timeout");
     }
   }
 

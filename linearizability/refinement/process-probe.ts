@@ -1,7 +1,7 @@
 /**
  * Connects one process of a production server to the refinement check. The probe intercepts what
  * the process sends, logs and applies, and the steps of its charts. It passes these to the mappings
- * for Zab, elections and leases, which take the matching actions of spec/proof.
+ * for Zab, elections, leases and moves, which take the matching actions of spec/proof.
  *
  * A history is a number in `Histories`, and a `tree` is the history that a data tree has applied.
  */
@@ -23,6 +23,7 @@ import type { Configurations } from "./configurations.ts";
 import { ElectionMapping } from "./election-mapping.ts";
 import { before } from "./intercept.ts";
 import { LeaseMapping, type LeaseMappingOptions } from "./lease-mapping.ts";
+import { MoveMapping } from "./move-mapping.ts";
 import type { TheoremWatch } from "./theorem-watch.ts";
 import type { ZabMapping } from "./zab-mapping.ts";
 
@@ -57,9 +58,13 @@ const checksumOf = (entry: Buffer): number => adler32(ADLER_START, entry, 0, ent
 export class ProcessProbe {
   readonly #options: ProbeOptions;
   readonly #leases: LeaseMapping;
+  readonly #moves: MoveMapping;
 
   /** The configuration in the server's files; null if reconfig txns can change it. */
   readonly #listed: QuorumConfig | null;
+
+  /** The last epoch in which the process has served. */
+  #servedEpoch = 0;
 
   /** Observes the calls of a method until the check ends. */
   readonly #before: typeof before = (object, key, observe) =>
@@ -73,6 +78,11 @@ export class ProcessProbe {
     const election = new ElectionMapping(actor, zab, claims, options.leaveOut);
     this.#options = options;
     this.#leases = new LeaseMapping(options);
+    this.#moves = new MoveMapping({
+      ...options,
+      epoch: () => this.#servedEpoch,
+      tree: () => this.#tree,
+    });
 
     this.#listed = server.config.reconfigEnabled
       ? null
@@ -110,7 +120,11 @@ export class ProcessProbe {
       const earlier = effects.length;
       claims.stepBegins();
       step(input, effects);
-      if (effects.length > earlier) this.#leases.wrote(effects.slice(earlier));
+      if (effects.length > earlier) {
+        const added = effects.slice(earlier);
+        this.#leases.wrote(added);
+        this.#moves.wrote(added);
+      }
       claims.stepEnded();
     };
   }
@@ -167,6 +181,7 @@ export class ProcessProbe {
       zab.establishes(e);
     }
     latest.establishedEpoch = Math.max(latest.establishedEpoch, e);
+    this.#servedEpoch = e;
     this.#shows(this.#tree);
     this.#leases.serves(e, { isLeader: peer.matches("leading") });
   }
@@ -262,7 +277,8 @@ export class ProcessProbe {
       configurations.add(history, quorumOf(parseMembership(String(txn.body.data))!));
     }
 
-    this.#leases.proposes(history, txn);
+    this.#moves.proposes(history, txn);
+    this.#leases.proposes(txn);
     zab.proposes(this.#epoch, history);
   }
 

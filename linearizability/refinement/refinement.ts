@@ -16,8 +16,9 @@ import { Actor } from "./actor.ts";
 import { ChartClaims } from "./chart-claims.ts";
 import { Configurations } from "./configurations.ts";
 import { DurableFiles, type ObservedDisk } from "./durable-files.ts";
-import { Sessions } from "./lease-mapping.ts";
 import { ProcessProbe } from "./process-probe.ts";
+import { Sessions } from "./sessions.ts";
+import { StandaloneProbe, StandaloneRecord } from "./standalone-probe.ts";
 import { TheoremWatch } from "./theorem-watch.ts";
 import type { Uncovered } from "./uncovered.ts";
 import { ZabMapping } from "./zab-mapping.ts";
@@ -25,6 +26,7 @@ import { ZabMapping } from "./zab-mapping.ts";
 export interface RefinementOptions {
   /** The ids of the voters at the start of the run. */
   readonly voters: readonly number[];
+  readonly tickTimeMs: number;
 
   /** The time of the running step, on a clock that all servers share. */
   nowMs(): number;
@@ -51,7 +53,8 @@ export class Refinement {
   readonly #ids: number[] = [];
   readonly #machines = new Map<number, Machine>();
   readonly #histories = new Histories();
-  readonly #sessions = new Sessions();
+  readonly #sessions = new Sessions(this.#histories);
+  readonly #standalone = new StandaloneRecord();
   readonly #latest = { establishedEpoch: 0 };
   readonly #configurations: Configurations;
   readonly #state: State;
@@ -59,7 +62,7 @@ export class Refinement {
   #isStopped = false;
 
   constructor(options: RefinementOptions) {
-    const { ids, timeoutsMs, expiries, expiryHistories } = this.#sessions;
+    const { all, timeoutsMs, txns, quantified } = this.#sessions;
     const configurations = new Configurations({ voters: options.voters as ServerId[] });
     const epochs: number[] = [];
     this.#options = options;
@@ -74,10 +77,10 @@ export class Refinement {
         isQuorum: (set) => configurations.isQuorumOfAny(set),
         showConfig: (reconfig) => configurations.show(reconfig),
         timeoutsMs,
-        expiries,
-        showSession: (x) => formatSessionId(ids[x]!),
-        // Of all histories, the guards quantify only over those that end in an expiry.
-        domains: { Epoch: epochs, History: expiryHistories },
+        tickTimeMs: options.tickTimeMs,
+        sessionTxns: txns,
+        showSession: (x) => formatSessionId(all[x]!.id),
+        domains: { Epoch: epochs, History: quantified },
       }),
     );
     this.#theorems = new TheoremWatch(this.#state, epochs);
@@ -89,6 +92,11 @@ export class Refinement {
    */
   watch(server: Server, disk: ObservedDisk, clockZeroMs = 0): void {
     if (this.#isStopped) return;
+
+    if (server.config.standalone) {
+      this.#watchStandalone(server, clockZeroMs);
+      return;
+    }
 
     const id = server.config.serverId;
     const machine = this.#machines.get(id) ?? this.#add(id, disk);
@@ -129,8 +137,8 @@ export class Refinement {
   }
 
   /**
-   * Stops checking leases. To be called if clocks drift by more than the proof allows, or a leader
-   * is Apache's.
+   * Stops checking sessions. To be called if clocks drift by more than the proof allows, or a
+   * leader is Apache's.
    */
   stopLeases(): void {
     this.#sessions.stop();
@@ -141,11 +149,12 @@ export class Refinement {
    * client away. The proof does not cover a shorter timeout, so the session is then left out.
    */
   timeoutAsked(id: SessionId, timeoutMs: number): void {
-    const { numbers, timeoutsMs, shortestAskedMs } = this.#sessions;
+    const sessions = this.#sessions;
+    const { timeoutsMs, shortestAskedMs } = sessions;
     shortestAskedMs.set(id, Math.min(timeoutMs, shortestAskedMs.get(id) ?? Infinity));
-    if (timeoutMs >= (timeoutsMs[numbers.get(id) ?? -1] ?? 0)) return;
+    if (timeoutMs >= (timeoutsMs[sessions.leased(id) ?? -1] ?? 0)) return;
 
-    numbers.delete(id);
+    sessions.get(id)!.hasLeases = false;
     this.#leaveOut("changed timeout");
   }
 
@@ -164,12 +173,40 @@ export class Refinement {
     if (!this.#isStopped) this.leftOut.set(what, (this.leftOut.get(what) ?? 0) + 1);
   };
 
-  /** Begins to observe a server that is new to the run. */
-  #add(id: number, disk: ObservedDisk): Machine {
-    const claims = new ChartClaims((text) => {
+  #claimsOf(id: number): ChartClaims {
+    return new ChartClaims((text) => {
       if (!this.#isStopped) this.#options.failed(`s${id}, ${text}`);
       this.stop();
     });
+  }
+
+  /** No chart of a standalone server names the actions of Zab, so only the guards are checked. */
+  #watchStandalone(server: Server, clockZeroMs: number): void {
+    const id = server.config.serverId;
+    if (!this.#ids.includes(id)) this.#ids.push(id);
+    this.#configurations.add(EMPTY, { voters: [id] });
+
+    const claims = this.#claimsOf(id);
+    claims.processStarts("standalone");
+    const judge = { taken: () => {}, wrong: claims.wrong.bind(claims) };
+
+    new StandaloneProbe({
+      server,
+      claims,
+      actor: new Actor(id, this.#state, judge),
+      nowMs: this.#options.nowMs,
+      clockZeroMs,
+      leaveOut: this.#leaveOut,
+      histories: this.#histories,
+      sessions: this.#sessions,
+      record: this.#standalone,
+      isStopped: () => this.#isStopped,
+    });
+  }
+
+  /** Begins to observe a server that is new to the run. */
+  #add(id: number, disk: ObservedDisk): Machine {
+    const claims = this.#claimsOf(id);
     const actor = new Actor(id, this.#state, claims);
     const zab = new ZabMapping(actor, this.#histories);
     const files = new DurableFiles(disk, this.#histories, (zxid) => zab.historyAt(zxid));

@@ -3,7 +3,10 @@
  * The refinement check counts these cases. Each has its words for one and for several.
  */
 export const UNCOVERED = {
-  move: ["move of a session", "moves of sessions"],
+  upgrade: [
+    "write sent before its session's upgrade",
+    "writes sent before their sessions' upgrades",
+  ],
   "changed timeout": ["session whose timeout changed", "sessions whose timeouts changed"],
   "local session": ["connection of a local session", "connections of local sessions"],
   join: ["join of an elected leader", "joins of an elected leader"],

@@ -13,7 +13,6 @@ import type { ServerRule } from "../server-rules/rules.ts";
 type Decider = readonly [file: string, ...names: string[]];
 
 const SESSIONS = "src/server/sessions";
-const CONNECTION = "src/server/requests/connection";
 const LEADER = "src/server/replication/leader";
 const LEARNER = "src/server/replication/learner";
 const PERSISTENCE = "src/server/persistence";
@@ -64,12 +63,15 @@ const COMMIT: readonly Decider[] = [
 ];
 
 const DEADLINE: readonly Decider[] = [
-  [`${SESSIONS}/session-tracker.ts`, "withMargin", "touch", "restart", "revalidate", "postpone"],
-  [`${SESSIONS}/expiry-queue.ts`, "touch", "#tickAfter", "expire"],
+  ["spec/session/session.machine.ts", "marginMs", "lifetimeMs"],
+  [`${SESSIONS}/session-tracker.ts`, "add", "touch", "resume", "handlersFor"],
+  [`${SESSIONS}/expiry-queue.ts`, "takeDue"],
 ];
 
+const FLOOR: Decider = [`${SESSIONS}/floor.ts`, "remainingMs", "#raise"];
+
 const REPORT: readonly Decider[] = [
-  [`${CONNECTION}/leases.ts`, "#requestRenewal", "tick", "#sendReport", "serve"],
+  [`${SESSIONS}/leases.ts`, "#requestRenewal", "tick", "#sendReport", "serve"],
   [`${LEARNER}/learner-role.ts`, "renew", "reportSessions"],
   [`${LEADER}/leader-role.ts`, "pingReceived"],
 ];
@@ -88,9 +90,10 @@ const TREE: readonly Decider[] = [
 type SessionProperty = "S3" | "S8" | "P4";
 
 const OWNERSHIP: readonly Decider[] = [
-  [`${LEADER}/primary.ts`, "#move", "submitAt"],
-  [`${SESSIONS}/session-tracker.ts`, "check", "ownerAt", "revalidate", "setClosing"],
-  [`${CONNECTION}/session-opening.ts`, "moved", "#writeAccessOf"],
+  [`${SESSIONS}/authority.ts`, "#move"],
+  ["spec/session/session.machine.ts", "comesFromNewestConnection"],
+  [`${SESSIONS}/session-tracker.ts`, "check", "resume", "moved"],
+  [`${SESSIONS}/write-access.ts`, "resumed", "moved"],
 ];
 
 export const DECIDERS: Partial<
@@ -125,46 +128,51 @@ export const DECIDERS: Partial<
   commit: COMMIT,
   deliver: [[`${LEARNER}/learner-broadcast.ts`, "commit"], ...LEARNERS_HISTORY],
 
-  track: [[`${SESSIONS}/session-tracker.ts`, "restart", "create"], ...TREE],
+  track: [
+    [`${SESSIONS}/authority.ts`, "constructor"],
+    [`${SESSIONS}/session-tracker.ts`, "add"],
+    ...TREE,
+  ],
   expire: DEADLINE,
-  propose: [[`${LEADER}/primary.ts`, "tick", "closeLostSessions"]],
+  propose: [[`${SESSIONS}/authority.ts`, "expireDue", "closeLostSessions"]],
   grantLease: [
-    [`${CONNECTION}/session-opening.ts`, "#reattach", "#revalidate", "#attach"],
-    [`${CONNECTION}/leases.ts`, "regain", "#lapsed"],
-    [`${LEADER}/primary.ts`, "#move", "checkSession"],
-    [`${SESSIONS}/session-tracker.ts`, "revalidate"],
+    [`${SESSIONS}/gate.ts`, "resume", "revalidated", "#attach", "#answerBeforeMove"],
+    [`${SESSIONS}/authority.ts`, "#move", "confirm"],
+    [`${SESSIONS}/session-tracker.ts`, "resume"],
     CONFIRMATION,
   ],
-  renewLease: [[`${CONNECTION}/leases.ts`, "#extend"], ...REPORT, CONFIRMATION],
-  answer: [[`${CONNECTION}/leases.ts`, "holdsOutput", "isFresh", "#needsLease"]],
+  renewLease: [
+    [`${SESSIONS}/leases.ts`, "#extend"],
+    [`${SESSIONS}/authority.ts`, "confirm", "touch"],
+    ...REPORT,
+    CONFIRMATION,
+  ],
+  answer: [[`${SESSIONS}/leases.ts`, "holdsOutput", "isFresh", "#needsLease"]],
+  attach: OWNERSHIP,
+  forward: OWNERSHIP,
+  admit: OWNERSHIP,
+  reportExpired: [
+    [`${SESSIONS}/authority.ts`, "#move"],
+    [`${SESSIONS}/gate.ts`, "revalidated", "#localSessionExpired"],
+  ],
 
   TreeFollowsModel: TREE,
   SessionIdsAreNew: [
     [`${SESSIONS}/session-ids.ts`, "constructor", "next"],
-    [`${CONNECTION}/session-opening.ts`, "#repeatRequest"],
+    [`${SESSIONS}/gate.ts`, "#repeatRequest"],
   ],
   SessionExpiresOnce: [
-    [`${SESSIONS}/session-tracker.ts`, "expire", "applied", "setClosing", "restart"],
-    [`${SESSIONS}/expiry-queue.ts`, "remove", "expire"],
+    [`${SESSIONS}/session-tracker.ts`, "send", "expireNext"],
+    [`${SESSIONS}/expiry-queue.ts`, "remove", "takeDue"],
   ],
-  ExpiryNotEarly: [
-    ...REPORT,
-    ["src/server/requests/client-service.ts", "#markActive"],
-    ["src/server/replication/suspicion.ts", "prolongSessions"],
-    ...DEADLINE,
-  ],
+  ExpiryNotEarly: [...REPORT, [`${SESSIONS}/gate.ts`, "heard", "markActive"], FLOOR, ...DEADLINE],
   RemovalNotEarly: [[`${LEADER}/container-manager.ts`, "removable"]],
   CommitNotLate: COMMIT,
   NoPacketIsRejected: [...PLAN, ...LEARNERS_HISTORY],
 
   S3: OWNERSHIP,
   P4: OWNERSHIP,
-  S8: [
-    [`${LEADER}/primary.ts`, "constructor", "tick", "#beginExpiryCheck"],
-    [`${SESSIONS}/session-tracker.ts`, "restart", "create", "postpone", "expire"],
-    [`${SESSIONS}/expiry-queue.ts`, "touch", "postpone", "expire"],
-    ["src/server/replication/suspicion.ts", "prolongSessions"],
-  ],
+  S8: [[`${SESSIONS}/authority.ts`, "constructor", "tick", "expireDue"], FLOOR, ...DEADLINE],
 };
 
 /**

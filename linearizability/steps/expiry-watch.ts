@@ -76,13 +76,12 @@ export class ExpiryWatch {
     if (tracker === undefined || this.#trackers.has(tracker)) return;
     this.#trackers.add(tracker);
 
-    const expire = tracker.expire.bind(tracker);
-    tracker.expire = (nowMs) => {
-      const expired = expire(nowMs);
+    before(tracker, "send", (id, { type }) => {
+      if (!type.startsWith("xstate.after")) return;
+
       this.#noteContacts(server);
-      for (const id of expired) this.#check(server, id);
-      return expired;
-    };
+      this.#check(server, id);
+    });
   }
 
   /** A client has asked for its session with this timeout, or was granted it. */

@@ -96,11 +96,11 @@ class StepCheck {
     this.#expiries = new ExpiryWatch(this.verdict, this.clock, config);
 
     this.#refinement = new Refinement({
+      tickTimeMs: config.tickTimeMs,
       voters: voters.map(({ id }) => id),
       nowMs: () => this.clock.nowMs,
       failed: (detail) => this.#fail(REFINEMENT, detail),
     });
-    if (config.standalone) this.#stopRefinement("of a standalone server");
   }
 
   get uncovered(): string[] {

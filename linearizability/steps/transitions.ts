@@ -3,6 +3,7 @@
  * compiled tables, and in hot handlers. Load the server's modules only after this one.
  */
 import { greatest } from "d3-array";
+import type { AnyTransitionDefinition } from "xstate";
 import { addCounts, ChartCoverage, type FiredCounts } from "../../harness/chart-coverage.ts";
 import { charts } from "../../spec/charts.ts";
 import { watchTransitions } from "../../src/common/charts/chart-step.ts";
@@ -10,44 +11,50 @@ import { CompiledTable } from "../../src/common/charts/compiled-table.ts";
 import { watchHotEvents } from "../../src/common/charts/hot-handlers.ts";
 import { isWithin } from "../../src/web/viewer/chart-data.ts";
 
-/** A transition of a chart: by its key, or by the active states and an event that has no guards. */
+/** A transition of a chart: by its key, or by the active states and a hot event. */
 export type Taken = { readonly chart: string } & (
   | { readonly key: string }
   | { readonly state: string; readonly event: string }
 );
 
-let collected: Taken[] | null = null;
+let listener: ((taken: Taken) => void) | null = null;
 
-watchHotEvents((chart, state, event) => collected?.push({ chart, state, event }));
+const keysByChart = new Map(charts.map(({ machine }) => [machine.id, new ChartCoverage(machine)]));
+
+function report(transition: AnyTransitionDefinition): void {
+  const chart = transition.source.machine.id;
+  const key = keysByChart.get(chart)?.keyOf(transition);
+  if (key !== undefined) listener?.({ chart, key });
+}
+
+watchHotEvents((chart, state, event) => listener?.({ chart, state, event }));
 
 // The owner of a table asks for the effects exactly when it takes a step.
 const { effects } = CompiledTable.prototype;
 CompiledTable.prototype.effects = function (state, column) {
-  if (collected !== null) {
-    const [event] = Object.entries(this.events).find(([, at]) => at === column)!;
-    collected.push({ chart: this.chart, state: this.states[state]!, event });
-  }
+  const transition = this.transition(state, column);
+  if (listener !== null && transition !== undefined) report(transition);
   return effects.call(this, state, column);
 };
 
-const keysByChart = new Map(charts.map(({ machine }) => [machine.id, new ChartCoverage(machine)]));
+/** Reports what the charts do, until the returned function is called. */
+function watch(listen: (taken: Taken) => void): () => void {
+  const interpreter = watchTransitions((transitions) => transitions.forEach(report));
+  listener = listen;
+
+  return () => {
+    listener = null;
+    interpreter.unsubscribe();
+  };
+}
 
 /** Appends to `taken` what the charts do while `run` executes. */
 export function collectTransitions(taken: Taken[], run: () => void): void {
-  const watch = watchTransitions((transitions) => {
-    for (const transition of transitions) {
-      const chart = transition.source.machine.id;
-      const key = keysByChart.get(chart)?.keyOf(transition);
-      if (key !== undefined) taken.push({ chart, key });
-    }
-  });
-
-  collected = taken;
+  const stop = watch((transition) => taken.push(transition));
   try {
     run();
   } finally {
-    collected = null;
-    watch.unsubscribe();
+    stop();
   }
 }
 
@@ -70,16 +77,29 @@ export class TransitionCounts {
   readonly #counts = new Map<string, { readonly taken: Taken; count: number }>();
 
   during(run: () => void): void {
-    const all: Taken[] = [];
-    collectTransitions(all, run);
-
-    for (const taken of all) {
-      const name = Object.values(taken).join(" ");
-      const entry = this.#counts.get(name) ?? { taken, count: 0 };
-      entry.count++;
-      this.#counts.set(name, entry);
+    const stop = watch(this.#count);
+    try {
+      run();
+    } finally {
+      stop();
     }
   }
+
+  async duringAsync<T>(run: () => T | Promise<T>): Promise<T> {
+    const stop = watch(this.#count);
+    try {
+      return await run();
+    } finally {
+      stop();
+    }
+  }
+
+  readonly #count = (taken: Taken): void => {
+    const name = Object.values(taken).join(" ");
+    const entry = this.#counts.get(name) ?? { taken, count: 0 };
+    entry.count++;
+    this.#counts.set(name, entry);
+  };
 
   byChart(): FiredCounts {
     return [...this.#counts.values()]

@@ -17,9 +17,10 @@ import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../spec/peer/setup.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "../../spec/serving/forwarded-write.machine.ts";
-import { leaseRenewalMachine } from "../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../spec/serving/serving.machine.ts";
+import { leaseRenewalMachine } from "../../spec/session/lease-renewal.machine.ts";
 import { sessionMachine } from "../../spec/session/session.machine.ts";
+import { writeAccessMachine } from "../../spec/session/write-access.machine.ts";
 import { recoveryMachine } from "../../spec/storage/recovery.machine.ts";
 import { storageMachine } from "../../spec/storage/storage.machine.ts";
 import { suspicionMachine } from "../../spec/suspicion/suspicion.machine.ts";
@@ -87,6 +88,7 @@ import {
   type TransferVariant,
   transferAlphabet,
 } from "./harnesses/transfer-harness.ts";
+import { WriteAccessHarness, writeAccessAlphabet } from "./harnesses/write-access-harness.ts";
 import { WriteHarness, type WriteVariant, writeAlphabet } from "./harnesses/write-harness.ts";
 import type { Setting } from "./setting.ts";
 
@@ -401,7 +403,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "of a server",
-        minPairs: 139,
+        minPairs: 322,
         input: undefined,
         alphabet: leaseAlphabet,
         harness: () => new LeaseHarness(),
@@ -428,10 +430,23 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "a session",
-        minPairs: 50,
+        minPairs: 122,
         input: undefined,
         alphabet: sessionAlphabet,
         harness: () => new SessionHarness(),
+      },
+    ],
+  },
+  {
+    machine: writeAccessMachine,
+    object: "WriteFence",
+    settings: [
+      {
+        name: "a connection",
+        minPairs: 69,
+        input: undefined,
+        alphabet: writeAccessAlphabet,
+        harness: () => new WriteAccessHarness(),
       },
     ],
   },

@@ -22,7 +22,7 @@ test("the command prints what docs/model-based-tests.md shows", async () => {
 
 test("a mismatch is printed as docs/model-based-tests.md shows, and its command replays that path", async () => {
   const { settings } = CHARTS_UNDER_TEST.find(({ machine }) => machine.id === "session")!;
-  const fault = vi.spyOn(SessionTracker.prototype, "setClosing").mockImplementation(() => {});
+  const fault = vi.spyOn(SessionTracker.prototype, "raiseFloor").mockImplementation(() => {});
   const { mismatches } = await cover(sessionMachine, settings[0]!, { first: true }).finally(() =>
     fault.mockRestore(),
   );

@@ -3,7 +3,7 @@
  * SMT solver Z3, and checks that production's choice of DIFF, TRUNC or SNAP obeys the guards.
  *
  * A proof about a protocol in which nothing can happen would be worthless. So the command also
- * shows that the axioms have a model, that one run has every action, that well-known mistakes break
+ * shows that the axioms have a model, that every action can occur, that well-known mistakes break
  * a theorem, and that the induction fails without any one guard.
  */
 import { isDeepStrictEqual } from "node:util";
@@ -137,7 +137,7 @@ function checkModel(): void {
   );
 
   const problems = problemsOfTour(interpretation);
-  const text = `one run has all ${Object.keys(actions).length} actions`;
+  const text = `a run with two endings has all ${Object.keys(actions).length} actions`;
   printResult(problems.length === 0, text, problems);
 }
 

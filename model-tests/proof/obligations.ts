@@ -56,10 +56,41 @@ export function* obligationsOf(protocol: Protocol): Generator<Obligation> {
       throw new Error(`"${Object.keys(claims)[0]}" uses something that is not proved before it.`);
     }
 
-    yield* obligationsOfInvariants(protocol, lemma, uses);
-    yield* obligationsOfTheorems(protocol, lemma, uses);
+    const obligations = [
+      ...obligationsOfInvariants(protocol, lemma, uses),
+      ...obligationsOfTheorems(protocol, lemma, uses),
+    ];
+    for (const { commands, ...names } of obligations) {
+      yield { ...names, commands: withoutUnused(commands) };
+    }
     for (const claim of Object.values(claims)) known.add(claim);
   }
+}
+
+/**
+ * Leaves out the declarations and definitions that no assertion needs. They cannot change the
+ * answer, but they change the solver's search. So a new variable could break an unrelated lemma.
+ */
+function withoutUnused(commands: readonly string[]): string[] {
+  const used = new Set<string>();
+
+  // A name is declared before the commands that use it.
+  const needed = commands.toReversed().filter((command) => {
+    const words = command.match(/[^\s()]+/g)!;
+    const [kind, name] = words;
+    if (kind !== "assert" && !used.has(name!)) return false;
+
+    for (const word of words) used.add(word);
+    return true;
+  });
+
+  // The numbers of quantified names depend on the order of imports, and change the search too.
+  const numbers = new Map<string, number>();
+  const renumber = (name: string): string => {
+    if (!numbers.has(name)) numbers.set(name, numbers.size);
+    return `any${numbers.get(name)}`;
+  };
+  return needed.reverse().map((command) => command.replaceAll(/\bany\d+\b/g, renumber));
 }
 
 const isFormula = (used: Formula | Statements): used is Formula => typeof used["kind"] === "string";

@@ -251,7 +251,8 @@ class RandomRun {
       isQuorumOf: (config, set) => isMajority(votersOf(config), set),
       showConfig: (config) => showServers(votersOf(config)),
       timeoutsMs: [],
-      expiries: new Map(),
+      tickTimeMs: 0,
+      sessionTxns: new Map(),
       domains: { Servers: SETS, Epoch: EPOCHS },
     });
     this.state = new State(this.interpretation);

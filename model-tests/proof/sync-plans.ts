@@ -135,7 +135,8 @@ function judge(known: Case, plan: SyncPlan): string[] | null {
     isReconfig: () => false,
     isQuorumOf: () => false,
     timeoutsMs: [],
-    expiries: new Map(),
+    tickTimeMs: 0,
+    sessionTxns: new Map(),
   });
   const state = new State(interpretation, [
     [zab.leading.declaration, [l], true],

@@ -1,5 +1,5 @@
 /**
- * A hand-written run of the abstract protocol (spec/proof) in which every action occurs.
+ * A run of the abstract protocol (spec/proof), with two endings, in which every action occurs.
  * `npm run check -- proof` evaluates it in the small structure of interpretation.ts, to show that
  * no action is impossible.
  *
@@ -25,6 +25,9 @@ type Step = { [Name in ActionName]: readonly [Name, ArgumentsOf<Name>] }[ActionN
 /** The histories [1.1] and [1.1 1.2]. The first txn is a reconfig after which s2 decides alone. */
 const ONE = 1;
 const TWO = 2;
+
+/** The history [1.1 2.1], which ends in a write of the session. */
+const WRITE = 4;
 
 /** A quorum of the first configuration, and also of the second. */
 const q = setOf([2, 3]);
@@ -82,6 +85,8 @@ const TOUR: readonly Step[] = [
   ["ack", { s: 3, e: 1, h: ONE }],
   ["commit", { l: 2, e: 1, h: ONE, q }],
   ["deliver", { s: 2, e: 1, h: ONE }],
+  ["attach", { s: 2, c: ONE }],
+  ["forward", { s: 2, e: 1, c: ONE, g: ONE }],
   ["propose", { l: 2, e: 1, h: TWO }],
 
   // s1 joins late, is the only one to log the expiry, and crashes before it writes currentEpoch.
@@ -115,11 +120,43 @@ const TOUR: readonly Step[] = [
   ...join(1, 2),
 ];
 
+/** From this step of the tour on, the expiry is committed after all, and its client is told. */
+const BEFORE_CRASH = TOUR.findIndex(([name]) => name === "leave");
+const EXPIRY: readonly Step[] = [
+  ...TOUR.slice(0, BEFORE_CRASH),
+  ["append", { s: 2, g: TWO, h: TWO }],
+  ["ack", { s: 2, e: 1, h: TWO }],
+  ["commit", { l: 2, e: 1, h: TWO, q: setOf([2]) }],
+  ["deliver", { s: 2, e: 1, h: TWO }],
+  ["reportExpired", { s: 2, e: 1, g: TWO, h: TWO }],
+];
+
+/** The session has outlived its leader, and writes. */
+const SURVIVAL: readonly Step[] = [
+  ...TOUR,
+  ...join(2, 2),
+  ["sendDiff", { l: 2, e: 2, s: 3, g: ONE, h: ONE }],
+  ...join(3, 2),
+  ["establish", { l: 2, e: 2, q }],
+  ["forward", { s: 3, e: 2, c: ONE, g: ONE }],
+  ["admit", { l: 2, e: 2, c: ONE, g: ONE, h: WRITE }],
+  ["propose", { l: 2, e: 2, h: WRITE }],
+];
+
+const RUNS = [SURVIVAL, EXPIRY];
+
 /** Takes the steps of the tour, and returns what is wrong with it; an empty list if nothing is. */
 export function problemsOfTour(interpretation: Interpretation): string[] {
+  const missing = Object.keys(PROTOCOL.actions)
+    .filter((name) => !RUNS.flat().some(([taken]) => taken === name))
+    .map((name) => `${name} does not occur`);
+  return [...RUNS.flatMap((run) => problemsOfRun(run, interpretation)), ...missing];
+}
+
+function problemsOfRun(run: readonly Step[], interpretation: Interpretation): string[] {
   const state = new State(interpretation);
 
-  for (const [name, args] of TOUR) {
+  for (const [name, args] of run) {
     const action = PROTOCOL.actions[name];
     const refusal = state.take(action, { ...args });
     if (refusal === null) continue;
@@ -128,11 +165,8 @@ export function problemsOfTour(interpretation: Interpretation): string[] {
     return [`${name}(${values}) needs "${refusal}"`];
   }
 
-  const missing = Object.keys(PROTOCOL.actions)
-    .filter((name) => !TOUR.some(([taken]) => taken === name))
-    .map((name) => `${name} does not occur`);
   const broken = findViolation(state, claimsOf(PROTOCOL, "theorems"));
-  return broken === null ? missing : [...missing, `the last state breaks ${broken}`];
+  return broken === null ? [] : [`the last state breaks ${broken}`];
 }
 
 /** What can get in the way of any step. */
@@ -151,7 +185,7 @@ export function statesNearTour(interpretation: Interpretation): State[] {
   };
 
   const states = [new State(interpretation)];
-  for (const step of TOUR) states.push(after(states.at(-1)!, step));
+  for (const step of SURVIVAL) states.push(after(states.at(-1)!, step));
 
   const disturbed = states.flatMap((state) => DISTURBANCES.map((step) => after(state, step)));
   return [...states, ...disturbed];

@@ -170,6 +170,30 @@ test.for(SEEDS)("a cut-off follower lets its readers go at syncLimit (seed %i)",
   await ensemble.until(() => !home.server!.service.hasSessions, 600);
 });
 
+test.for([1, 2, 4, 5])("the floor outlasts the only pre-voter (seed %i)", async (seed) => {
+  const { ensemble, leader, followers, clientAt } = await idle(seed);
+  const [restarted, preVoter] = followers as [SimServer, SimServer];
+  await ensemble.get(clientAt(leader, 4000).connected());
+
+  const restart = async (server: SimServer) => {
+    server.crash({ losesPower: false });
+    server.start();
+    await ensemble.until(() => followers.every((it) => ensemble.serving().includes(it)), 5000);
+  };
+
+  for (const { name } of followers) {
+    ensemble.network.cut(name, leader.name);
+    ensemble.network.cut(leader.name, name);
+  }
+  await restart(restarted);
+  await restart(preVoter);
+
+  // The reader has no reason to move as long as the old leader answers it.
+  await ensemble.until(() => !leader.server!.service.hasSessions, 11_000);
+  await ensemble.run(2000);
+  expect(followers.map(({ server }) => server!.database.sessions.size)).toEqual([1, 1]);
+});
+
 // Its observers may be Apache's, which answer the holder of a lock for as long as it leads.
 test.for(SEEDS)(
   "a leader that wakes up cut off gets no second syncLimit (seed %i)",

@@ -1,6 +1,6 @@
 /**
  * A lock never has two holders: a client hears from a server only while its session cannot expire
- * (decision 9).
+ * (docs/sessions.md).
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
@@ -192,9 +192,12 @@ test.for(Object.entries(FAULTS))(
 
 test.for([
   [
-    "output never waits for a lease",
+    "an old lease neither holds output back nor ends the connection",
     "its own packets vanish while events reach it",
-    () => vi.spyOn(Leases.prototype, "holdsOutput").mockReturnValue(false),
+    () => {
+      vi.spyOn(Leases.prototype, "holdsOutput").mockReturnValue(false);
+      vi.spyOn(Leases.prototype, "inspect").mockReturnValue();
+    },
   ],
   [
     "a leader confirms without a quorum",
@@ -202,8 +205,8 @@ test.for([
     () => vi.spyOn(ReadIndex.prototype, "confirm").mockImplementation((_, complete) => complete()),
   ],
 ] as const)("two holders are noticed if %s", async ([, fault, plant]) => {
-  const planted = plant();
-  onTestFinished(() => planted.mockRestore());
+  plant();
+  onTestFinished(() => void vi.restoreAllMocks());
 
   const twoHolders = "the lock has two holders";
   const wrong: string[] = [];

@@ -296,9 +296,7 @@ test.for([true, false])(
       const apache = vi.spyOn(SessionAuthority.prototype, "move");
       apache.mockImplementation(function (this: SessionAuthority, session, owner, answer) {
         if (session.sessionId === sessionId) {
-          answer(
-            this.tracker.revalidate(sessionId, session.timeoutMs, owner, ensemble.clock.nowMs),
-          );
+          answer(this.tracker.resume(session, owner, ensemble.clock.nowMs));
         } else {
           move.call(this, session, owner, answer);
         }

@@ -48,6 +48,7 @@ const UNTRACED = [
   "client-connection",
   "forwarded-write",
   "lease-renewal",
+  "write-access",
   "contender",
 ];
 

@@ -12,7 +12,7 @@
  * then c", for all values of the logical variables: s is a server, d and e are epochs, g and h are
  * histories (or their last txns), and x is a session.
  */
-import { ANSWER_UNTIL } from "../serving/lease-renewal.machine.ts";
+import { ANSWER_UNTIL } from "../session/lease-renewal.machine.ts";
 import { oneBeginning } from "./across-epochs.proof.ts";
 import {
   atMost,
@@ -28,8 +28,10 @@ import {
   PREFIX_AXIOMS,
   prefix,
   QUORUM_AXIOMS,
+  q,
   quorum,
   s,
+  some,
 } from "./axioms.ts";
 import {
   answeredAt,
@@ -39,6 +41,7 @@ import {
   followedAt,
   hasAnswered,
   hasLease,
+  hasTimedOutSince,
   isExpiry,
   isOverdue,
   LEASE_AXIOMS,
@@ -52,7 +55,7 @@ import {
   tracks,
   x,
 } from "./lease.ts";
-import { equal, given, type Lemma, minus, not, notAfter, or } from "./logic.ts";
+import { and, equal, given, type Lemma, minus, not, notAfter, or } from "./logic.ts";
 import {
   BEGINS_ONCE,
   GROWS,
@@ -102,7 +105,10 @@ const tracker = {
   uses: [LEASE_AXIOMS, ...EPOCHS, deposed.invariants],
   invariants: {
     "no ping is in the future": notAfter(followedAt(s, e), now),
-    "no sign of life is in the future": notAfter(touchedAt(e, x), now),
+    "no sign of life is in the future": and(
+      notAfter(touchedAt(e, x), now),
+      notAfter(reportedAt(e, x), now),
+    ),
     "a report touches a session that is alive": or(
       expired(e, x),
       equal(touchedAt(e, x), reportedAt(e, x)),
@@ -130,9 +136,28 @@ const expiries = {
   },
 } satisfies Lemma;
 
+/** A quorum that confirms a lease has a server that a later leader's quorum has too. */
+const overlaps = {
+  uses: [QUORUM_AXIOMS, deposed.invariants["an epoch begins with a quorum"]],
+  theorems: {
+    "a quorum meets that of every epoch": given(not(reconfigured), quorum(q)).holds(
+      some(q, (server) => member(server, leadQuorum(e))),
+    ),
+  },
+} satisfies Lemma;
+
 /** No leader from the lease's epoch on counts the timeout from before the start of the lease. */
 const leases = {
-  uses: [EPOCH_AXIOMS, QUORUM_AXIOMS, LEASE_AXIOMS, deposed.invariants, tracker.invariants],
+  uses: [
+    EPOCH_AXIOMS,
+    LEASE_AXIOMS,
+    overlaps.theorems,
+    tracker.invariants["no sign of life is in the future"],
+    tracker.invariants["a report touches a session that is alive"],
+    tracker.invariants["a session that has expired is overdue"],
+    tracker.invariants["a timeout starts after earlier leaders have lost their quorum"],
+    tracker.invariants["no ping is in the future"],
+  ],
   invariants: {
     "a lease is from a leader that tracks its session": given(hasLease(s, x)).holds(
       tracks(leaseEpoch(s, x), x),
@@ -166,6 +191,18 @@ const belief = {
   ],
   theorems: {
     /**
+     * When any client sees a session expire, its timeout and margin have passed since each sign of
+     * life that a leader with a quorum has confirmed to a server.
+     */
+    NoEarlyExpiry: given(
+      not(reconfigured),
+      hasLease(s, x),
+      delivered(e, h),
+      prefix(g, h),
+      expires(g),
+    ).holds(hasTimedOutSince(leaseFrom(s, x))),
+
+    /**
      * While a client believes in its session, no client anywhere has seen that session expire. This
      * is proved for an ensemble that keeps its configuration.
      */
@@ -176,4 +213,4 @@ const belief = {
 } satisfies Lemma;
 
 /** The lemmas, in the order in which they are proved. */
-export const LEASE_PROOF = [deposed, tracker, expiries, leases, belief];
+export const LEASE_PROOF = [deposed, tracker, expiries, overlaps, leases, belief];

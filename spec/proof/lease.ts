@@ -6,16 +6,17 @@
  * Only the leader expires sessions, but any server answers clients, and an answer makes a client
  * believe that its session is alive. So it answers an owner only while it has a "lease": the leader
  * has confirmed that it counts the session's timeout from no earlier than a certain time, and a
- * quorum has followed that leader since (docs/decisions/0009-clients-stay-when-a-leader-goes.md).
+ * quorum has followed that leader since (docs/sessions.md).
  *
  * The logical variables: s is a server, l a leader, e its epoch, q a set of servers, h a history
  * (or its last txn), x a session, and t a time. An action can happen whenever its guards hold.
  *
  * All times are true times, which no server knows. A server measures durations on its own clock, so
- * a guard says only what follows from that measurement if the clock is as wrong as MAX_DRIFT
- * allows. Any time may pass between two actions.
+ * a guard says only what follows from that measurement if the clock is as wrong as the axioms
+ * allow. Any time may pass between two actions. A standalone server is an ensemble of one, and each
+ * of its processes leads a new epoch.
  */
-import { ANSWER_UNTIL, EXPIRY_MARGIN } from "../serving/lease-renewal.machine.ts";
+import { ANSWER_UNTIL } from "../session/lease-renewal.machine.ts";
 import {
   atMost,
   e,
@@ -55,19 +56,6 @@ import { ZAB_ACTIONS } from "./zab.ts";
 import { acceptedEpoch, established, initial } from "./zab-state.ts";
 
 /**
- * Assumed: no clock of a server or a client is faster or slower by more than this. NTP slews a
- * clock by half as much.
- */
-const MAX_DRIFT = 1 / 1000;
-
-/**
- * Assumed: an answer reaches its client within this fraction of the session's timeout, or never.
- * That is 27 ms of a timeout of 4 s, and 200 ms of 30 s. A later answer extends the client's belief
- * by as much as it is later (docs/proof.md).
- */
-const MAX_DELAY = 1 / 150;
-
-/**
  * A client gives up its connection after a silence of this fraction of the timeout
  * (ClientCnxn.readTimeout).
  */
@@ -81,15 +69,35 @@ const t = named("Time", "t");
 /** The timeout of the session x. */
 const timeout = constant("timeout", [x], "Time");
 
+/** How much longer than its timeout the leader keeps x: half a tick, or more. */
+const margin = constant("margin", [x], "Time");
+
+/** The longest time that an answer takes to reach the client of x, if it arrives at all. */
+const delay = constant("delay", [x], "Time");
+
+/**
+ * By how much a clock may be wrong about one of the durations below: that of the client about its
+ * silence, that of its server about the age of a lease, and that of the leader about the timeout.
+ */
+const clientError = constant("clientError", [x], "Time");
+const serverError = constant("serverError", [x], "Time");
+const leaderError = constant("leaderError", [x], "Time");
+
 /** The last txn of h is an expiry: a closeSession that no client has asked for. */
 export const isExpiry = constant("isExpiry", [h], "Bool");
 
-/** The session that the last txn of h ends. */
+/** The session of the last txn of h. */
 export const sessionOf = constant("sessionOf", [h], "Session");
 
 /** All that is assumed about sessions. */
 export const LEASE_AXIOMS = {
   "a timeout is positive": not(notAfter(timeout(x), time(0))),
+  "no delay or error is negative": and(
+    ...[delay, clientError, serverError, leaderError].map((bound) => notAfter(time(0), bound(x))),
+  ),
+  "the delay and the errors together are less than the margin": not(
+    notAfter([clientError(x), serverError(x), leaderError(x)].reduce(minus, margin(x)), delay(x)),
+  ),
   "the empty history ends no session": not(isExpiry(empty)),
 };
 
@@ -131,24 +139,27 @@ export const answeredAt = variable("answeredAt", [s, x], time(0));
 
 type Time = Term<"Time">;
 
-/** A slow clock may show that `duration` is at most this fraction of the timeout of x. */
+/** A server's slow clock may show that `duration` is at most this fraction of the timeout of x. */
 export const seemsAtMost = (duration: Time, fraction: number): Formula =>
-  notAfter(duration, times(fraction / (1 - MAX_DRIFT), timeout(x)));
+  notAfter(minus(duration, serverError(x)), times(fraction, timeout(x)));
 
-/** A fast clock may show that `duration` is at least this fraction of the timeout of x. */
-const seemsAtLeast = (duration: Time, fraction: number): Formula =>
-  notAfter(times(fraction / (1 + MAX_DRIFT), timeout(x)), duration);
+/** A leader's fast clock may show that the timeout of x and its margin have passed since then. */
+export const hasTimedOutSince = (since: Time): Formula =>
+  notAfter(timeout(x), minus(minus(now, since), minus(margin(x), leaderError(x))));
 
 /** This txn is the expiry of x. */
 export const expires = (txn: History): Formula => and(isExpiry(txn), equal(sessionOf(txn), x));
 
 /** By the clock of the leader of e, the timeout of x and a margin may have passed. */
-export const isOverdue = seemsAtLeast(minus(now, touchedAt(e, x)), 1 + EXPIRY_MARGIN);
+export const isOverdue = hasTimedOutSince(touchedAt(e, x));
 
 /** The client of x may still consider itself connected to s, because of the last answer. */
 export const believes = and(
   hasAnswered(s, x),
-  seemsAtMost(minus(minus(now, answeredAt(s, x)), times(MAX_DELAY, timeout(x))), CLIENT_WAITS),
+  notAfter(
+    [answeredAt(s, x), delay(x), clientError(x)].reduce(minus, now),
+    times(CLIENT_WAITS, timeout(x)),
+  ),
 );
 
 /** The guards of every new lease. The quorum shows that no later leader had begun at the time t. */
@@ -225,7 +236,7 @@ export const LEASE_ACTIONS = {
 
   grantLease: {
     about:
-      "The leader of e has confirmed the session for which a new connection asked s at the time t.",
+      "The leader of e has confirmed that x was alive after s had heard its client at the time t.",
     params: { s, e, x, t, q },
     guards: { ...CONFIRMED, "the leader has found x alive since t": notAfter(t, touchedAt(e, x)) },
     effects: NEW_LEASE,
@@ -234,7 +245,7 @@ export const LEASE_ACTIONS = {
   renewLease: {
     about:
       "The leader of e has confirmed the report that s heard the client at the time t. " +
-      "It does not say if x is alive.",
+      "It does not say if x is alive, as during an upgrade.",
     params: { s, e, x, t, q },
     guards: {
       ...CONFIRMED,

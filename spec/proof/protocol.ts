@@ -1,6 +1,6 @@
 /**
- * The whole abstract protocol: Zab with reconfiguration and repair, leader election and session
- * leases, as one state machine in first-order logic (docs/proof.md).
+ * The whole abstract protocol: Zab with reconfiguration and repair, leader election, and the
+ * leases and moves of sessions, as one state machine in first-order logic (docs/proof.md).
  *
  * It is used twice. The proof check has an SMT solver prove its lemmas, for any number of servers.
  * The refinement check verifies that each step of a simulated server is one of its actions.
@@ -21,6 +21,7 @@ import { ELECTION_ACTIONS, ELECTION_PROOF } from "./election.ts";
 import { LEASE_PROOF } from "./lease.proof.ts";
 import { LEASE_ACTIONS, LEASE_AXIOMS } from "./lease.ts";
 import type { Action, Lemma, Protocol, Statements } from "./logic.ts";
+import { MOVE_ACTIONS, MOVE_AXIOMS, MOVE_PROOF } from "./moves.ts";
 import { REPAIR_PROOF } from "./repair.proof.ts";
 import { SYNCHRONIZATION_PROOF } from "./synchronization.proof.ts";
 import { WITHIN_EPOCH_PROOF } from "./within-epoch.proof.ts";
@@ -49,10 +50,11 @@ export const PROTOCOL = {
     ...PHASE_AXIOMS,
     ...QUORUM_AXIOMS,
     ...LEASE_AXIOMS,
+    ...MOVE_AXIOMS,
   },
-  // LEASE_ACTIONS replaces Zab's `propose` with a version that has one more guard.
-  actions: { ...ZAB_ACTIONS, ...ELECTION_ACTIONS, ...LEASE_ACTIONS },
-  proof: [...ABOUT_ZAB, ELECTION_PROOF, ...LEASE_PROOF],
+  // LEASE_ACTIONS and MOVE_ACTIONS each replace `propose` with a version that has more guards.
+  actions: { ...ZAB_ACTIONS, ...ELECTION_ACTIONS, ...LEASE_ACTIONS, ...MOVE_ACTIONS },
+  proof: [...ABOUT_ZAB, ELECTION_PROOF, ...LEASE_PROOF, ...MOVE_PROOF],
 } satisfies Protocol<Record<ActionName, Action>>;
 
 /** The theorems whose names are one word. The others, named by sentences, only lead to these. */

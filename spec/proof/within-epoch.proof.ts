@@ -472,7 +472,6 @@ const replacements = {
     PREFIX_AXIOMS,
     CONFIGURATION_AXIOMS["configOf is a reconfig in the history"],
     CONFIGURATION_AXIOMS["no reconfig follows configOf"],
-    CONFIGURATION_AXIOMS["previousConfigOf is an earlier reconfig, if there is one"],
     leaders.invariants,
     HAS_BEGUN,
     handovers.invariants["a configuration hands over to a later one that is committed"],
@@ -484,6 +483,18 @@ const replacements = {
       hasCommitted(e, g),
       prefix(FIRST_CONFIG, c),
     ).holds(handedOver(e, c)),
+  },
+} satisfies Lemma;
+
+/** The same for the reconfig that a leader finds in its history. */
+const inheritedReplacements = {
+  uses: [
+    ...replacements.uses,
+    replacements.invariants,
+    CONFIGURATION_AXIOMS["previousConfigOf is an earlier reconfig, if there is one"],
+  ],
+  usesBeforeStep: [BEGINS_ONCE],
+  invariants: {
     "an inherited configuration hands over, unless it has before": given(established(e)).holds(
       or(
         equal(CONFIG_BEFORE, FIRST_CONFIG),
@@ -514,6 +525,7 @@ export const succession = {
     beginnings.invariants["epoch 0 stays empty"],
     inheritance.theorems["an epoch's previous configuration is committed"],
     replacements.invariants,
+    inheritedReplacements.invariants,
   ],
   inductionOver: e,
   theorems: {
@@ -553,5 +565,6 @@ export const WITHIN_EPOCH_PROOF = [
   handovers,
   inheritance,
   replacements,
+  inheritedReplacements,
   succession,
 ];

@@ -1,141 +1,214 @@
 /**
- * A client's session, as seen by the server that tracks it and decides when it expires: the leader,
- * or a standalone server. A *local* session is tracked by the server that accepted it. The *owner*
- * of a session is the server through which its client is connected.
- *
- * A session begins and ends with a txn (createSession, closeSession). The leader first *prepares* a
- * txn, which gives it its place in the order of all writes; it is committed and applied later.
+ * The life of a session, at the server that decides when it expires (docs/sessions.md). For a
+ * *global* session that is the leader, or a standalone server. A *local* session is known only to
+ * the server that accepted it.
  *
  * There may be very many sessions, so the chart is compiled to a table, and the state of a session
- * is one integer. Its owner and deadline are data of the tracker, not states.
+ * is one integer. Its deadline and its last move are data of the tracker, which hands them to the
+ * guards. The handlers of hot events restart or postpone the timer of their state.
  *
- * Difference from Apache ZooKeeper: there, "moved" is only a change of the owner field, and an
- * expired session counts as open until its closeSession is prepared (ZOOKEEPER-1208: nodes that it
- * creates in the meantime remain).
+ * In Apache ZooKeeper, an expired session counts as open until its closeSession is prepared
+ * (ZOOKEEPER-1208). Here, to expire a session is to propose its closeSession.
  *
  * Sources: SessionTrackerImpl, PrepRequestProcessor.checkSession. Diagram: docs/charts/session.svg.
  */
 import { setup } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
+import type { ServerId, Zxid } from "../vocabulary.ts";
+import { CONFIRM_WITHIN } from "./lease-renewal.machine.ts";
+
+/** The least margin, as a fraction of the timeout. It counts for timeouts above 50 ticks. */
+const MIN_MARGIN = 1 / 100;
+
+/**
+ * How much longer than its timeout a session lives, for late responses and wrong clocks. Deadlines
+ * are checked every half tick, so a session expires within a tick after its timeout, as in Apache
+ * ZooKeeper.
+ */
+export function marginMs(timeoutMs: number, tickTimeMs: number): number {
+  return Math.max(tickTimeMs / 2, timeoutMs * MIN_MARGIN);
+}
+
+/** The time from a session's last sign of life to its deadline. */
+export function lifetimeMs({ timeoutMs, tickTimeMs }: Times): number {
+  return timeoutMs + marginMs(timeoutMs, tickTimeMs);
+}
+
+interface Times {
+  readonly timeoutMs: number;
+  readonly tickTimeMs: number;
+}
 
 export type SessionEvent =
-  /** createSession was committed and applied. */
-  | { readonly type: "SESSION_OPENED" }
-  /**
-   * No createSession is proposed: the session remains local to the server that accepted it
-   * (localSessionsEnabled).
-   */
-  | { readonly type: "KEPT_LOCAL" }
-  /** createSession is proposed for a local session, before its first ephemeral znode. */
-  | { readonly type: "UPGRADED" }
+  /** The leader proposes the session's createSession. */
+  | ({ readonly type: "CREATE_PROPOSED" } & Times)
+  /** A new leader finds the session in its tree. */
+  | ({ readonly type: "INHERITED" } & Times)
+  /** The session is created without a txn (localSessionsEnabled, or a read-only server). */
+  | ({ readonly type: "KEPT_LOCAL" } & Times)
   /** The client was active. */
   | { readonly type: "TOUCHED" }
+  /** The client has a new connection. */
+  | { readonly type: "RESUMED" }
   /** The session sends a write, which is accepted only in the states that list this event. */
   | { readonly type: "WRITE" }
-  /**
-   * The client reconnected through the session's owner, or the session had no owner (after a change
-   * of leader).
-   */
-  | { readonly type: "REATTACHED" }
-  /** The client reconnected through another server, which is the owner from now on. */
-  | { readonly type: "MOVED" }
-  /** The session's timeout has passed. The tracker checks that once per tick. */
-  | { readonly type: "DEADLINE_PASSED" }
-  /** closeSession was prepared, for the client or because of the deadline. */
-  | { readonly type: "CLOSE_PREPARED" }
-  /** closeSession was committed and applied. */
-  | { readonly type: "SESSION_CLOSED" };
+  /** The leader has learned that its predecessor may still answer clients for some time. */
+  | { readonly type: "FLOOR_RAISED" }
+  /** The leader could not renew leases for some time, because it was paused or had no quorum. */
+  | { readonly type: "TIME_LOST" }
+  /** The leader proposes the session's closeSession. */
+  | { readonly type: "CLOSE_PROPOSED" }
+  /** createSession or closeSession was committed and applied. */
+  | { readonly type: "SESSION_OPENED" }
+  | { readonly type: "SESSION_CLOSED" }
+  /** A local session is about to create its first ephemeral znode. */
+  | { readonly type: "UPGRADED" }
+  /** The client has closed its local session, and its server has answered without a txn. */
+  | { readonly type: "CLOSED_HERE" }
+  /** An unanswered write of a local session may still reach the leader by another way. */
+  | { readonly type: "WRITE_LOST" }
+  /** The server of a local session has a new role. */
+  | {
+      readonly type: "ROLE_STARTED";
+      readonly isInTree: boolean;
+      readonly hasSentClose: boolean;
+      readonly isConnected: boolean;
+    };
 
 /** What the chart asks the session tracker to do. */
 export type SessionEffect =
-  /** Submits closeSession for this session. */
-  | { readonly type: "session.requestClose" }
+  /** Proposes closeSession for this session. */
+  | { readonly type: "close.propose" }
+  /** Names the session in all confirmations, until its closeSession is committed. */
+  | { readonly type: "expiry.announce" }
+  /** Ends the connection of a local session's client. */
+  | { readonly type: "client.expire" }
   /** Removes the session from the tracker. */
   | { readonly type: "session.forget" };
+
+/** What the leader knows when a write arrives. */
+export interface WriteQuestion {
+  /** The server that has sent the write, and the last txn that it had applied, if it says so. */
+  readonly sender: ServerId;
+  readonly appliedZxid: Zxid | undefined;
+
+  /** The server of the session's last move or write, and the zxid of that move, in this epoch. */
+  readonly owner: ServerId | null;
+  readonly lastMoveZxid: number;
+}
+
+export interface DelayQuestion extends Times {
+  readonly delayMs: number;
+}
 
 const sessionSetup = setup({
   types: { events: {} as SessionEvent },
   actions: chartActions<SessionEffect>(),
+  guards: {
+    // A server that had applied the last move had also stopped all older connections from writing.
+    // The sender alone says less, because observers may share a follower and change it.
+    comesFromNewestConnection: (_, { sender, appliedZxid, owner, lastMoveZxid }: WriteQuestion) =>
+      appliedZxid === undefined ? owner === null || owner === sender : appliedZxid >= lastMoveZxid,
+
+    mayHaveBeenSentAway: (_, { timeoutMs, delayMs, tickTimeMs }: DelayQuestion) =>
+      timeoutMs * CONFIRM_WITHIN < delayMs + tickTimeMs,
+
+    // A snapshot does not show whether the closeSession was committed. But the requests of a client
+    // that is still connected are submitted again, and one of them may need an upgrade.
+    closeMayBeCommitted: ({ event }) =>
+      event.type === "ROLE_STARTED" && event.hasSentClose && !event.isConnected,
+
+    isInTree: ({ event }) => event.type === "ROLE_STARTED" && event.isInTree,
+  },
+  delays: { lifetime: ({ event }) => ("timeoutMs" in event ? lifetimeMs(event) : 0) },
 });
 
 const rootState = sessionSetup.createStateConfig({
-  initial: "alive",
+  initial: "unknown",
   states: {
-    alive: {
-      description:
-        "The client sends messages in time. Writes are accepted from the session's owner.",
-      initial: "opening",
+    unknown: {
+      description: "This server does not track the session.",
+      on: {
+        CREATE_PROPOSED: { target: "live", meta: implementing("track") },
+        INHERITED: { target: "live", meta: implementing("track") },
+        KEPT_LOCAL: "local",
+      },
+    },
+
+    live: {
+      description: "The client is heard in time. Only its newest connection may write.",
+      after: { lifetime: { target: "expiring", meta: implementing("expire") } },
       on: {
         TOUCHED: hot("session.touch", { implements: ["touch"] }),
-        WRITE: hot("session.write"),
-        REATTACHED: {},
-        MOVED: ".moved",
-        CLOSE_PREPARED: "closing",
-        DEADLINE_PASSED: { target: "expired", meta: implementing("expire") },
-      },
-      states: {
-        // A write may already be prepared, since its txn is ordered after createSession.
-        opening: {
-          description: "createSession is proposed, not yet committed.",
-          on: { SESSION_OPENED: "open", KEPT_LOCAL: "local" },
-        },
-
-        local: {
-          description:
-            "Only the server that accepted the client knows the session. " +
-            "It owns no ephemeral znodes.",
-          on: { UPGRADED: "opening" },
-        },
-
-        open: {
-          description:
-            "One server owns the session. After a change of leader, " +
-            "the first server that sends one of its writes becomes the owner.",
-        },
-
-        moved: {
-          description:
-            "The client has moved to another server. " +
-            "Writes through the old server fail with SESSIONMOVED.",
-          on: {
-            // The client moved before its own createSession was committed.
-            SESSION_OPENED: {},
-          },
-        },
+        RESUMED: hot("session.move", { implements: ["touch"] }),
+        WRITE: hot("session.write", {
+          checksGuard: "comesFromNewestConnection",
+          implements: ["admit"],
+        }),
+        FLOOR_RAISED: hot("session.prolong"),
+        TIME_LOST: hot("session.postpone", { checksGuard: "mayHaveBeenSentAway" }),
+        CLOSE_PROPOSED: "closing",
       },
     },
 
-    expired: {
+    expiring: {
       description:
-        "The session has timed out, and its writes are rejected. closeSession is not proposed yet.",
-      entry: "session.requestClose",
+        "The leader has proposed closeSession. Writes fail, and the client is sent away.",
+      entry: "close.propose",
       on: {
-        // Expiry is final, even if the client becomes active again.
-        TOUCHED: {},
-        SESSION_OPENED: {},
-        CLOSE_PREPARED: "closing",
-      },
-    },
-
-    closing: {
-      description:
-        "closeSession is proposed. " +
-        "Every later write of the session fails with SESSIONEXPIRED.",
-      on: {
-        TOUCHED: {},
-        SESSION_OPENED: {},
-        // The client closed the session at the same time as it expired.
-        CLOSE_PREPARED: {},
-        // The session still has its old entry in the expiry queue.
-        DEADLINE_PASSED: {},
+        TOUCHED: { actions: "expiry.announce" },
+        CLOSE_PROPOSED: {},
         SESSION_CLOSED: "closed",
       },
     },
 
+    closing: {
+      description: "The client's closeSession is proposed. Later writes fail with SESSIONEXPIRED.",
+      on: {
+        TOUCHED: {},
+        // The client may send its closeSession again, on another connection.
+        CLOSE_PROPOSED: {},
+        SESSION_CLOSED: "closed",
+      },
+    },
+
+    local: {
+      description: "Only the server that accepted the client knows the session.",
+      initial: "private",
+      after: { lifetime: { target: "closed", actions: "client.expire" } },
+      on: {
+        TOUCHED: hot("session.touch"),
+        SESSION_OPENED: "handedOver",
+        SESSION_CLOSED: "closed",
+        WRITE_LOST: "closed",
+        ROLE_STARTED: [
+          { guard: "closeMayBeCommitted", target: "closed" },
+          { guard: "isInTree", target: "handedOver" },
+          { target: ".private" },
+        ],
+      },
+      states: {
+        private: {
+          description: "It owns no ephemeral znodes.",
+          on: {
+            RESUMED: hot("session.move"),
+            UPGRADED: "upgrading",
+            CLOSED_HERE: "#session.closed",
+          },
+        },
+        upgrading: { description: "Its createSession is on its way to the leader." },
+      },
+    },
+
+    handedOver: {
+      description: "The session is global now, and the leader tracks it.",
+      type: "final",
+      entry: "session.forget",
+    },
+
     closed: {
-      description:
-        "Every server that has applied the txn has deleted the session and its ephemeral nodes.",
+      description: "The session has ended, and its ephemeral znodes are deleted.",
       type: "final",
       entry: "session.forget",
     },

@@ -258,19 +258,24 @@ function sessionsView(server: Server): SessionsView {
     all: () => server.database.sessions as Iterable<readonly [SessionId, number]>,
     count: () => server.database.sessions.size,
     localCount: () => server.service.sessions.localSessionCount,
-    buckets: () => expiryBuckets(server.member),
+    buckets: () => expiryBuckets(server),
   };
 }
 
 /** The sessions by the time of their expiry; null unless this server is the one to expire them. */
-function expiryBuckets({ primary }: EnsembleMember): ReturnType<SessionsView["buckets"]> {
+function expiryBuckets({
+  member: { primary },
+  config: { tickTimeMs },
+}: Server): ReturnType<SessionsView["buckets"]> {
   if (primary === null) return null;
 
   const buckets = new Map<number, SessionId[]>();
-  for (const session of primary.authority.tracker.views()) {
-    const bucket = buckets.get(session.deadlineMs);
+  for (const session of primary.authority.tracker.sessions.values()) {
+    // Apache shows sets of sessions that expire at whole ticks.
+    const expiresAtMs = Math.ceil(session.deadlineMs / tickTimeMs) * tickTimeMs;
+    const bucket = buckets.get(expiresAtMs);
     if (bucket === undefined) {
-      buckets.set(session.deadlineMs, [session.id]);
+      buckets.set(expiresAtMs, [session.id]);
     } else {
       bucket.push(session.id);
     }

@@ -33,13 +33,13 @@ test("a nemesis counts only if it has injected a fault", () => {
 });
 
 test("a transition that a server has taken counts, and so does its state", () => {
-  const { subjects } = reachOf(NOTHING, {}, { session: { "alive TOUCHED#0": 1 } });
+  const { subjects } = reachOf(NOTHING, {}, { session: { "live TOUCHED#0": 1 } });
   const { transitions, states } = subjects!
     .flatMap(({ charts }) => charts)
     .find(({ chart }) => chart.machine.id === "session")!;
 
   expect(transitions.filter(({ isTaken }) => isTaken)).toMatchObject([{ event: "TOUCHED" }]);
-  expect(states.has("alive")).toBe(true);
+  expect(states.has("live")).toBe(true);
   expect(states.has("closing")).toBe(false);
 });
 

@@ -32,6 +32,16 @@ export const isMajority = (voters: readonly number[], set: number): boolean =>
 /** The value of a phase is its index here. */
 export const PHASE_NAMES = Object.keys(PHASES) as (keyof typeof PHASES)[];
 
+export interface SessionTxn {
+  readonly kind: "open" | "write" | "close" | "expiry";
+
+  /** The number of the session. */
+  readonly session: number;
+}
+
+/** Clocks are taken to be wrong by at most this fraction of a duration. */
+const DRIFT = 1 / 1000;
+
 /** The servers, histories, quorums and sessions that the formulas are about. */
 export interface FiniteStructure {
   readonly servers: readonly number[];
@@ -48,15 +58,17 @@ export interface FiniteStructure {
   showSession?(session: number): string;
   /** The timeout of each session, by the session's number. */
   readonly timeoutsMs: readonly number[];
-  /** By history: the session that its last txn expires. */
-  readonly expiries: ReadonlyMap<number, number>;
+  /** A session's margin is half of this. */
+  readonly tickTimeMs: number;
+  /** By history: what its last txn does to which session, if that is one of these things. */
+  readonly sessionTxns: ReadonlyMap<number, SessionTxn>;
   /** The values of the other sorts. Only invariants and axioms quantify over those. */
   readonly domains?: Partial<Record<Sort, readonly number[]>>;
 }
 
 /** Defines each sort and constant of spec/proof in terms of the structure. */
 export function interpret(structure: FiniteStructure): Interpretation {
-  const { servers, histories, timeoutsMs, expiries } = structure;
+  const { servers, histories, timeoutsMs, sessionTxns } = structure;
   const phases = PHASE_NAMES.map((_, index) => index);
   const domains = { Server: servers, History: histories.all, Phase: phases, ...structure.domains };
 
@@ -83,6 +95,10 @@ export function interpret(structure: FiniteStructure): Interpretation {
     return `${txns.slice(0, -1)}; since ${since} the voters are ${structure.showConfig(config)}]`;
   };
 
+  const marginMs = structure.tickTimeMs / 2;
+  const clockError = (x: number): number => Math.min(timeoutsMs[x]! * DRIFT, marginMs / 8);
+  const kindOf = (history: number) => sessionTxns.get(history)?.kind;
+
   return {
     domain: (sort) => required(domains[sort] ?? null, "A quantifier ranges over known values."),
 
@@ -106,8 +122,16 @@ export function interpret(structure: FiniteStructure): Interpretation {
       ...Object.fromEntries(PHASE_NAMES.map((name, index) => [name, () => index])),
       everybody: () => setOf(servers),
       timeout: (x) => timeoutsMs[x]!,
-      isExpiry: (h) => expiries.has(h),
-      sessionOf: (h) => expiries.get(h) ?? 0,
+      margin: () => marginMs,
+      delay: () => marginMs / 2,
+      clientError: clockError,
+      serverError: clockError,
+      leaderError: clockError,
+      opens: (h) => kindOf(h) === "open",
+      isWrite: (h) => kindOf(h) === "write",
+      closes: (h) => kindOf(h) === "close" || kindOf(h) === "expiry",
+      isExpiry: (h) => kindOf(h) === "expiry",
+      sessionOf: (h) => sessionTxns.get(h)?.session ?? 0,
     },
 
     show(sort, value) {
@@ -124,8 +148,9 @@ export function interpret(structure: FiniteStructure): Interpretation {
 }
 
 /**
- * Three servers, a few histories that diverge, and a session that the txn 1.2 expires. The txn 2.1
- * is a reconfig after which s1 decides alone, and after the reconfig 1.1, s2 does.
+ * Three servers and a few histories that diverge. The txn 2.1 is a reconfig after which s1 decides
+ * alone, and after the reconfig 1.1, s2 does. One session is created by 1.1 and expired by 1.2. In
+ * the next epoch, it writes after 1.1, and it writes or moves after 1.2.
  */
 export function smallStructure(epochs: readonly number[]): FiniteStructure {
   const servers = [1, 2, 3];
@@ -133,11 +158,13 @@ export function smallStructure(epochs: readonly number[]): FiniteStructure {
   const histories = new Histories();
   const first = histories.extend(EMPTY, makeZxid(1, 1));
   const expiry = histories.extend(first, makeZxid(1, 2));
+  const alone = histories.extend(EMPTY, makeZxid(2, 1));
+  const write = histories.extend(first, makeZxid(2, 1));
   const voters = new Map([
     [EMPTY, servers],
     [first, [2]],
-    [histories.extend(EMPTY, makeZxid(2, 1)), [1]],
-    [histories.extend(first, makeZxid(2, 1)), [1]],
+    [alone, [1]],
+    [write, [1]],
   ]);
 
   return {
@@ -147,7 +174,14 @@ export function smallStructure(epochs: readonly number[]): FiniteStructure {
     isQuorumOf: (config, set) => isMajority(voters.get(config)!, set),
     showConfig: (config) => showServers(voters.get(config)!),
     timeoutsMs: [1000],
-    expiries: new Map([[expiry, 0]]),
+    tickTimeMs: 400,
+    sessionTxns: new Map<number, SessionTxn>([
+      [first, { kind: "open", session: 0 }],
+      [expiry, { kind: "expiry", session: 0 }],
+      [write, { kind: "write", session: 0 }],
+      [histories.extend(expiry, makeZxid(2, 1)), { kind: "write", session: 0 }],
+      [histories.extend(expiry, makeZxid(2, 1), 1), { kind: "open", session: 0 }],
+    ]),
     domains: {
       Servers: [[], [1], [2], [1, 2], [1, 3], [2, 3], servers].map(setOf),
       Epoch: epochs,

@@ -25,7 +25,13 @@ import { type ChartSamples, chartSamples } from "./samples.ts";
 import { eventTypesOf, STEPS, visit, type Walker, walks } from "./walk.ts";
 
 /** Charts that production compiles to integers (src/common/charts/compiled-table.ts). */
-const COMPILED = ["forwarded-write", "lease-renewal", "server-connection", "session"];
+const COMPILED = [
+  "forwarded-write",
+  "lease-renewal",
+  "server-connection",
+  "session",
+  "write-access",
+];
 const NO_SAMPLES: ChartSamples = { input: fc.constant(undefined), payloads: {} };
 
 const MAX_ROUNDS = 160;
@@ -263,7 +269,7 @@ test("charts compiled to integers are equivalent to the original", () => {
         const { handlerNames: admitted, hasTransitionFor: lists } = configurations.of(snapshot);
         expect(table.handlerNames(state)).toEqual(admitted);
 
-        const column = table.events[event.type] as number;
+        const column = table.columnOf(state, event);
         const reached = table.next(state, column);
         if (lists(event.type)) {
           expect(reached, event.type).not.toBe(UNEXPECTED);

@@ -18,9 +18,10 @@ import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { contenderMachine } from "../../../spec/recipes/contender.machine.ts";
 import { forwardedWriteMachine } from "../../../spec/serving/forwarded-write.machine.ts";
-import { leaseRenewalMachine } from "../../../spec/serving/lease-renewal.machine.ts";
 import { servingMachine } from "../../../spec/serving/serving.machine.ts";
+import { leaseRenewalMachine } from "../../../spec/session/lease-renewal.machine.ts";
 import { sessionMachine } from "../../../spec/session/session.machine.ts";
+import { writeAccessMachine } from "../../../spec/session/write-access.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import type { Cut } from "../../../spec/storage/recovery-setup.ts";
 import { storageMachine } from "../../../spec/storage/storage.machine.ts";
@@ -325,6 +326,8 @@ const recovery = samples(
 
 const failing = fc.constantFrom("silent", "disk", "no quorum", "rival");
 
+const sessionTimes = record({ timeoutMs: pick(4000, 600_000), tickTimeMs: pick(2000) });
+
 const all = [
   peer,
   election,
@@ -342,6 +345,7 @@ const all = [
     TURN_ENDED: record({ minTimeoutMs: pick(600, 4000) }),
     CLIENTS_REMAIN: record({ nextDeadlineInMs: pick(1, 2000), minTimeoutMs: pick(4000) }),
     SESSION_REQUESTED: record({ minTimeoutMs: pick(4000) }),
+    REPORT_CONFIRMED: record({ expiring: pick(null, []) }),
   }),
   samples(serverConnectionMachine, none, {}),
   samples(
@@ -375,7 +379,29 @@ const all = [
     RECOVERY_ENDED: record({ damage: fc.option(failure, { freq: 2 }) }),
     RECOVER: record({ truncateTo: fc.option(zxid), setsAside: fc.boolean() }),
   }),
-  samples(sessionMachine, none, {}),
+  samples(sessionMachine, none, {
+    CREATE_PROPOSED: sessionTimes,
+    INHERITED: sessionTimes,
+    KEPT_LOCAL: sessionTimes,
+    ROLE_STARTED: record({
+      isInTree: fc.boolean(),
+      hasSentClose: fc.boolean(),
+      isConnected: fc.boolean(),
+    }),
+  }),
+  samples(writeAccessMachine, none, {
+    RESUMED: record({
+      socket: pick(1, 3),
+      newestSocket: pick(3),
+      lastZxidSeen: pick(1, 2),
+      lastMoveZxid: pick(2),
+    }),
+    MOVE_APPLIED: record({
+      isOpening: fc.boolean(),
+      appliedMoves: pick(1, 2),
+      isBusy: fc.boolean(),
+    }),
+  }),
 ];
 
 /** By the chart's id. */

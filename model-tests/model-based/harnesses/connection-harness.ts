@@ -76,7 +76,7 @@ export class ConnectionHarness extends RecordingHarness {
     this.#server = new QuietServer({ enforcedAuthSchemes: enforced ? ["digest"] : [] });
 
     // Only the owner of an ephemeral node loses its connection with its lease.
-    this.#server.database.ownsEphemerals = () => true;
+    this.#server.database.ownsEphemerals = (sessionId) => sessionId !== 0n;
     const server = this.#server;
     this.#returns = returns;
     this.#enforced = enforced;

@@ -19,7 +19,7 @@ import { ping } from "../../../harness/wire/raw-requests.ts";
 import {
   type LeaseEvent,
   leaseRenewalMachine,
-} from "../../../spec/serving/lease-renewal.machine.ts";
+} from "../../../spec/session/lease-renewal.machine.ts";
 import { compileTable, UNEXPECTED } from "../../../src/common/charts/compiled-table.ts";
 import { Timers } from "../../../src/common/io/timers.ts";
 import type { ClientConnection } from "../../../src/server/requests/connection/client-connection.ts";
@@ -35,6 +35,7 @@ const PAYLOADS: Readonly<Record<string, object>> = {
   TURN_ENDED: { minTimeoutMs: CONFIG.minSessionTimeoutMs },
   CLIENTS_REMAIN: { nextDeadlineInMs: 1000, minTimeoutMs: CONFIG.minSessionTimeoutMs },
   SESSION_REQUESTED: { minTimeoutMs: CONFIG.minSessionTimeoutMs },
+  REPORT_CONFIRMED: { expiring: null },
 };
 
 /** The events to try in a state. */
@@ -160,6 +161,12 @@ export class LeaseHarness extends RecordingHarness {
         return null;
       }
 
+      case "OUTPUT_READY":
+      case "RESPONSE_HELD":
+      case "LEASE_INSPECTED":
+      case "SESSION_EXPIRING":
+        return this.#probeOwner(type);
+
       case "REPORT_CONFIRMED":
         return this.#confirm();
 
@@ -177,6 +184,35 @@ export class LeaseHarness extends RecordingHarness {
         service.sessions.leases.fire();
         return null;
     }
+  }
+
+  /** Causes one of the hot events that concern a client whose lease is old. */
+  #probeOwner(type: string): Obstacle {
+    const [client] = this.#clients;
+    if (client === undefined) return "there is no client";
+
+    // Afterwards, the client is as young as before, so that its deadline stays the same.
+    const { leases } = this.#server.service.sessions;
+    const { lease, lastActiveMs, timeoutMs } = client;
+    const { fromMs } = lease;
+    const ageMs = type === "LEASE_INSPECTED" ? timeoutMs : timeoutMs / 2;
+    lease.fromMs = this.#nowMs - ageMs;
+    Object.assign(client, { lastActiveMs: lease.fromMs, lastReplyMs: this.#nowMs });
+    client.hasUnsentReply = type === "RESPONSE_HELD";
+
+    if (type === "SESSION_EXPIRING") {
+      leases.sessionExpiring(client);
+    } else if (type === "LEASE_INSPECTED") {
+      leases.inspect();
+    } else if (leases.holdsOutput(client) && client.lastActiveMs < this.#nowMs) {
+      this.outputs.push("client waits");
+    }
+    if (!client.isServed) this.outputs.push("client is sent away");
+
+    leases.takeUrgency();
+    Object.assign(lease, { fromMs, withholdsOutput: false });
+    Object.assign(client, { lastActiveMs, hasUnsentReply: false });
+    return null;
   }
 
   /** Unlike `StandaloneServer.connect`, this does not end the turn. */
@@ -203,7 +239,7 @@ export class LeaseHarness extends RecordingHarness {
 
     this.#report = null;
     this.#waitsSinceMs = NEVER;
-    this.#server.service.sessions.renewed();
+    this.#server.service.sessions.renewed(null);
     if (alive.some(([client, activeMs]) => client.lease.fromMs !== activeMs)) {
       this.outputs.push("error: a lease is not extended");
     }
@@ -250,6 +286,13 @@ export class LeaseHarness extends RecordingHarness {
 
   expected({ type }: ChartEffect): readonly string[] {
     return type === "report.send" ? ["leader gets a report"] : [];
+  }
+
+  expectedHot(handler: string): readonly string[] {
+    if (handler === "output.release") return ["client waits"];
+    return handler === "owner.reset" || handler === "client.sendAway"
+      ? ["client is sent away"]
+      : [];
   }
 
   override mayFollow({ type }: EventObject): boolean {

@@ -3,130 +3,127 @@
  * tracker runs the chart as a compiled table, in which a session's state is an integer.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { StateOf } from "../../../spec/chart-states.ts";
-import type { SessionEvent, sessionMachine } from "../../../spec/session/session.machine.ts";
+import type { SessionEvent } from "../../../spec/session/session.machine.ts";
 import type { ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import { errorName } from "../../../src/common/protocol/error-codes.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { makeTxn } from "../../../src/common/protocol/txn.ts";
-import { SessionTracker } from "../../../src/server/sessions/session-tracker.ts";
+import {
+  SessionTracker,
+  type TrackedSession,
+} from "../../../src/server/sessions/session-tracker.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 
-const SESSION = 77n as SessionId;
-const TIMEOUT_MS = 6000;
-const TICK_MS = 2000;
+const SESSION = { sessionId: 77n as SessionId, timeoutMs: 6000 };
+const TIMES = { timeoutMs: SESSION.timeoutMs, tickTimeMs: 2000 };
+const OWNER = 1 as ServerId;
+const STRANGER = 9 as ServerId;
+
+/** The timeout and half a tick. */
+const LIFETIME_MS = 7000;
+
+const NOTHING_KNOWN = { isInTree: false, hasSentClose: false, isConnected: false };
+const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
+  CREATE_PROPOSED: [TIMES],
+  INHERITED: [TIMES],
+  KEPT_LOCAL: [TIMES],
+  ROLE_STARTED: [{}, { isInTree: true }, { hasSentClose: true }].map((facts) => ({
+    ...NOTHING_KNOWN,
+    ...facts,
+  })),
+};
+
+const OUTPUTS_OF_HANDLERS: Readonly<Record<string, readonly string[]>> = {
+  "session.touch": [`deadline in ${LIFETIME_MS} ms`],
+  "session.move": [`deadline in ${LIFETIME_MS} ms`],
+  "session.write": ["write OK", "write SESSIONMOVED", "write OK", "write SESSIONMOVED"],
+  "session.prolong": [`deadline in ${LIFETIME_MS + 50} ms`],
+  "session.postpone": [`deadline in ${LIFETIME_MS} ms`],
+};
 
 /** The events to try in a state. */
 export const sessionAlphabet = (snapshot: AnyMachineSnapshot): readonly EventObject[] =>
-  listedIn(snapshot).map((type) => ({ type }));
+  listedIn(snapshot).flatMap((type) => (PAYLOADS[type] ?? [{}]).map((data) => ({ type, ...data })));
 
 export class SessionHarness extends RecordingHarness {
   readonly timers = null;
-  readonly #tracker: SessionTracker;
-  #owner = 1 as ServerId;
+  readonly #tracker = new SessionTracker({
+    tickTimeMs: TIMES.tickTimeMs,
+    perform: (effect) => this.outputs.push(`tracker asks for ${effect}`),
+    unexpected: (state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
+  });
+  #session: TrackedSession | undefined;
   #nowMs = 0;
 
-  constructor() {
-    super();
-    this.#tracker = new SessionTracker({
-      tickTimeMs: TICK_MS,
-      unexpected: (state, event) => this.outputs.push(`unexpected ${event} in ${state}`),
-    });
-    this.#tracker.create(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
-  }
-
   provoke(event: EventObject, chart: Reference): Obstacle {
-    const reason = this.#provoke(event as SessionEvent);
+    this.#nowMs += 100;
+    this.#provoke(event as SessionEvent);
+    this.#session ??= this.#tracker.sessions.get(SESSION.sessionId);
+    if (this.#tracker.sessions.size === 0) this.outputs.push("tracker forgets the session");
 
     // The compiled table does not report its steps, so the state after the event is compared.
-    if (reason === null && chart.hot(event.type) === undefined) {
-      this.steps.push({ event, to: this.#state });
+    if (chart.hot(event.type) === undefined) {
+      this.steps.push({ event, to: this.#session!.stateName });
+    } else if (event.type !== "WRITE") {
+      this.outputs.push(`deadline in ${this.#session!.deadlineMs - this.#nowMs} ms`);
     }
-    return reason;
+    return null;
   }
 
-  get #state(): string {
-    return (
-      [...this.#tracker.views()][0]?.state ?? ("closed" satisfies StateOf<typeof sessionMachine>)
-    );
-  }
-
-  #provoke({ type }: SessionEvent): Obstacle {
+  #provoke(event: SessionEvent): void {
     const tracker = this.#tracker;
-    switch (type) {
-      case "SESSION_OPENED":
-      case "SESSION_CLOSED": {
-        const op = type === "SESSION_OPENED" ? OpCode.createSession : OpCode.closeSession;
-        const body =
-          op === OpCode.createSession
-            ? { type: op, timeOut: TIMEOUT_MS }
-            : { type: op, paths: null };
-        tracker.applied(makeTxn(SESSION, 0, 1 as Zxid, 0, body as never, null));
-        if (this.#state === "closed") this.outputs.push("tracker forgets the session");
-        return null;
-      }
+    const { sessionId, timeoutMs } = SESSION;
 
+    switch (event.type) {
+      case "CREATE_PROPOSED":
+      case "INHERITED":
       case "KEPT_LOCAL":
-        tracker.keepLocal(SESSION);
-        return null;
-
-      case "UPGRADED":
-        tracker.upgrade(SESSION);
-        return null;
-
+        return tracker.add(event.type, SESSION, OWNER, this.#nowMs);
       case "TOUCHED":
-        this.#nowMs += 100;
-        this.outputs.push(`touched ${tracker.touch(SESSION, TIMEOUT_MS, this.#nowMs)}`);
-        return null;
-
+        return tracker.touch(sessionId, timeoutMs, OWNER, this.#nowMs);
+      case "RESUMED":
+        tracker.resume(SESSION, OWNER, this.#nowMs);
+        return;
       case "WRITE":
-        // One write from the server that owns the session, and one from another server.
-        this.outputs.push(`write ${errorName(tracker.check(SESSION, this.#owner))}`);
-        this.outputs.push(`write ${errorName(tracker.check(SESSION, 9 as ServerId))}`);
-        return null;
-
-      case "REATTACHED":
-        tracker.revalidate(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
-        return null;
-
-      case "MOVED":
-        // The session alternates between the servers 1 and 2.
-        this.#owner = (3 - this.#owner) as ServerId;
-        tracker.revalidate(SESSION, TIMEOUT_MS, this.#owner, this.#nowMs);
-        return null;
-
-      case "CLOSE_PREPARED":
-        tracker.setClosing(SESSION);
-        return null;
-
-      case "DEADLINE_PASSED": {
-        const before = this.#deadlineMs;
-        if (before <= this.#nowMs) return "the session's deadline has passed already";
-        this.#nowMs = before + TICK_MS;
-        for (const id of tracker.expire(this.#nowMs)) {
-          this.outputs.push(`tracker asks to close the session ${id}`);
-        }
-        return null;
-      }
+        return this.#write();
+      case "FLOOR_RAISED":
+        return tracker.raiseFloor(this.#nowMs + 50);
+      case "TIME_LOST":
+        return tracker.postpone(60_000, this.#nowMs);
+      default:
+        if (event.type.startsWith("xstate.after")) return this.#waitForDeadline();
+        tracker.send(sessionId, event);
     }
   }
 
-  get #deadlineMs(): number {
-    return [...this.#tracker.views()][0]?.deadlineMs ?? 0;
+  /** Writes after and before a move, and writes without a zxid from the owner and a stranger. */
+  #write(): void {
+    const { sessionId } = SESSION;
+    this.#tracker.moved(sessionId, 5 as Zxid);
+
+    for (const write of [
+      { owner: OWNER, appliedZxid: 5 as Zxid },
+      { owner: OWNER, appliedZxid: 4 as Zxid },
+      { owner: OWNER },
+      { owner: STRANGER },
+    ]) {
+      this.outputs.push(`write ${errorName(this.#tracker.check({ sessionId, ...write }))}`);
+    }
   }
 
-  expected(effect: ChartEffect): readonly string[] {
-    return effect.type === "session.requestClose"
-      ? [`tracker asks to close the session ${SESSION}`]
-      : ["tracker forgets the session"];
+  /** Deadlines are checked every half tick. */
+  #waitForDeadline(): void {
+    const { deadlineMs } = this.#session!;
+    if (this.#tracker.expireNext(deadlineMs - 1)) this.outputs.push("error: an early expiry");
+
+    this.#nowMs = deadlineMs - 1 + TIMES.tickTimeMs / 2;
+    this.#tracker.expireNext(this.#nowMs);
   }
 
-  expectedOf({ type }: EventObject): readonly string[] {
-    return type === "TOUCHED" ? ["touched false"] : [];
+  expected({ type }: ChartEffect): readonly string[] {
+    return [type === "session.forget" ? "tracker forgets the session" : `tracker asks for ${type}`];
   }
 
   expectedHot(handler: string): readonly string[] {
-    return handler === "session.touch" ? ["touched true"] : ["write OK", "write SESSIONMOVED"];
+    return OUTPUTS_OF_HANDLERS[handler]!;
   }
 }

@@ -180,6 +180,7 @@ export class SuspicionHarness extends RecordingHarness {
         },
       },
       log: { catchUpMark() {} },
+      floor: { preVoted() {} },
       environment: { monotonicMs: () => 0 },
       storage: this.#storage,
       replica: { comparison: { since: -1, agreed: -1, agreedBefore: -1, dissent: null } },

@@ -15,7 +15,7 @@ import { difference, formatValue } from "../../../linearizability/server-rules/d
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
-import { ANSWER_UNTIL, REPORT_WITHIN } from "../../../spec/serving/lease-renewal.machine.ts";
+import { ANSWER_UNTIL, REPORT_WITHIN } from "../../../spec/session/lease-renewal.machine.ts";
 import { ErrorCode, errorName } from "../../../src/common/protocol/error-codes.ts";
 import type { JuteReader } from "../../../src/common/protocol/jute/jute-reader.ts";
 import { FEATURE_FLAGS_PATH } from "../../../src/common/protocol/keeper.ts";

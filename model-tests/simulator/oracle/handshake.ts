@@ -180,9 +180,7 @@ export class Handshake {
     this.session?.unansweredMs.delete(this.arrivedMs);
 
     // A leader knows only the timeout with which a session was opened.
-    if (!config.standalone) {
-      this.timeoutMs = Math.min(this.timeoutMs, Math.max(timeOut, openedWithMs ?? 0));
-    }
+    this.timeoutMs = Math.min(this.timeoutMs, Math.max(timeOut, openedWithMs ?? 0));
 
     const wrong = this.#objection(response, openedWithMs);
     verdict.require("HandshakeFollowsModel", wrong === null, () => `${describe()}, and ${wrong}`);
@@ -212,7 +210,7 @@ export class Handshake {
     if (isOneTooMany && facts.quietSinceMs < this.arrivedMs) {
       return "the server has maxClientCnxns connections";
     }
-    if (!config.standalone && timeOut > (openedWithMs ?? timeOut) && !readOnly) {
+    if (timeOut > (openedWithMs ?? timeOut) && !readOnly) {
       return "it was opened with a shorter timeout";
     }
 
@@ -252,8 +250,7 @@ export class Handshake {
     const { session } = this;
 
     if (session === null || session.isGivenUp) return false;
-    // A standalone server decides alone, before its txn is on the disk.
-    const { tree, closedSessions } = facts.config.standalone ? ledger.latest : ledger.committed;
+    const { tree, closedSessions } = ledger.committed;
 
     if (!facts.config.localSessionsEnabled) return tree.sessions.has(session.id);
     return (
@@ -270,7 +267,7 @@ export class Handshake {
 
     // Only a server that does not know the session yet may pass on a longer timeout than it was
     // opened with.
-    const knownMs = facts.config.standalone ? undefined : process.database.sessions.get(session.id);
+    const knownMs = process.database.sessions.get(session.id);
     session.timeoutsMs.push(Math.min(this.timeoutMs, knownMs ?? this.timeoutMs));
     facts.refinement.timeoutAsked(session.id, this.timeoutMs);
 

@@ -208,7 +208,7 @@ export class Ledger {
     }
 
     // A closeSession without a cxid is an expiry. The client must have given up before that.
-    if (body.type === OpCode.closeSession && cxid === 0 && !config.standalone && drift === 0) {
+    if (body.type === OpCode.closeSession && cxid === 0 && drift === 0) {
       session.expiredMs = Math.min(session.expiredMs, clock.nowMs);
       const leftMs = session.believedUntilMs - OUTPUT_DELAY_MS - clock.nowMs;
       verdict.require(

@@ -172,6 +172,7 @@ export class Oracle implements Facts {
     this.ledger = new Ledger(this, voters);
     this.#deadlines = new Deadlines(this, this.ledger, answerMs);
     this.refinement = new Refinement({
+      tickTimeMs: config.tickTimeMs,
       voters,
       nowMs: () => clock.nowMs,
       failed: (detail) => this.verdict.fail(REFINEMENT, detail),
@@ -247,7 +248,7 @@ export class Oracle implements Facts {
   /** To be called for each new process. */
   started(id: number, server: Server, disk: FakeDisk): void {
     if (this.#isStopped) return;
-    if (!this.config.standalone) this.refinement.watch(server, disk);
+    this.refinement.watch(server, disk);
     watchElectionRate(server, this);
     if (!this.hasReferenceTree) return;
 

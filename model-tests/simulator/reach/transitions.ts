@@ -65,11 +65,8 @@ export function countTransitions(counts: Uint32Array): void {
       get: () => hot,
       set: (handlers: Record<string, Handler>) => {
         const states: AnyStateNode[] = this.snapshot._nodes;
-        hot = Object.fromEntries(
-          Object.entries(handlers).map(([event, handler]) => [
-            event,
-            counting(handler, transitionIn(states, event)),
-          ]),
+        hot = mapValues(handlers, (handler, event) =>
+          counting(handler, transitionIn(states, event)),
         );
       },
     });
@@ -77,25 +74,29 @@ export function countTransitions(counts: Uint32Array): void {
   };
 
   // The owner of a table asks for the effects of each step that it takes.
-  const { effects, functions } = CompiledTable.prototype as Table;
-  const cells = new Map<Table, (AnyTransitionDefinition | undefined)[][]>();
-  const cellsOf = (table: Table) => {
-    if (!cells.has(table)) cells.set(table, transitionsOfTable(table));
-    return cells.get(table)!;
-  };
+  const { effects, hot } = CompiledTable.prototype as Table;
   Object.assign(CompiledTable.prototype, {
-    effects(this: Table, state: number, event: number) {
-      count(cellsOf(this)[state]![event]);
-      return effects.call(this, state, event);
+    effects(this: Table, state: number, column: number) {
+      count(this.transition(state, column));
+      return effects.call(this, state, column);
     },
-    functions(this: Table, event: string, handlers: object) {
-      const byState = functions.call(this, event as never, handlers) as (Handler | undefined)[];
-      return byState.map(
-        (handler, state) =>
-          handler && counting(handler, cellsOf(this)[state]![this.events[event]!]),
+    hot(this: Table, handlers: object) {
+      return (hot.call(this, handlers) as Record<string, Handler>[]).map((byEvent, state) =>
+        mapValues(byEvent, (handler, event) =>
+          counting(handler, this.transition(state, this.events[event]!)),
+        ),
       );
     },
   });
+}
+
+function mapValues(
+  handlers: Record<string, Handler>,
+  wrap: (handler: Handler, event: string) => Handler,
+): Record<string, Handler> {
+  return Object.fromEntries(
+    Object.entries(handlers).map(([event, handler]) => [event, wrap(handler, event)]),
+  );
 }
 
 /** The transition of the innermost of these states that has one for the event. It has no guard. */
@@ -105,19 +106,4 @@ function transitionIn(
 ): AnyTransitionDefinition | undefined {
   const innermostFirst = states.toSorted((a, b) => b.path.length - a.path.length);
   return innermostFirst.flatMap(({ transitions }) => transitions.get(event) ?? [])[0];
-}
-
-/** The transition of each cell, by state and event. A table does not name its chart. */
-function transitionsOfTable(table: Table): (AnyTransitionDefinition | undefined)[][] {
-  const pathOf = ({ path }: AnyStateNode) => path.join(".");
-  const states = MACHINES.map(({ root }) => statesBelow(root)).find((all) =>
-    table.states.every((leaf) => all.some((state) => pathOf(state) === leaf)),
-  );
-
-  return table.states.map((leaf) => {
-    const active = (states ?? []).filter(
-      (state) => state.path.length === 0 || `${leaf}.`.startsWith(`${pathOf(state)}.`),
-    );
-    return Object.keys(table.events).map((event) => transitionIn(active, event));
-  });
 }

@@ -269,19 +269,21 @@ const SESSION: Annotations = {
     "It ends when the client closes it, or when the leader has heard nothing for the session's " +
     "timeout. A lost connection does not end it, and a new leader starts all timeouts again. " +
     "Its ephemeral nodes, such as locks, are deleted when it ends.",
-  normalWay: ["alive.opening", "alive.open", "closing", "closed"],
+  normalWay: ["unknown", "live", "closing", "closed"],
   staysOpen: true,
-  described: ["opening", "closing", "closed"],
-  effects: { "session.requestClose": "have the leader propose closeSession" },
+  described: ["live", "expiring", "closing", "closed"],
+  effects: {
+    "close.propose": "propose closeSession",
+    "expiry.announce": "tell the client's server",
+  },
   remarks: {
-    "alive TOUCHED": "(a ping or a request) / start the timeout again",
-    "alive DEADLINE_PASSED": "(no ping or request for the whole timeout)",
-    "alive CLOSE_PREPARED": "(the client closes the session)",
-    "alive MOVED": "(the session goes on at another server)",
-    "opening SESSION_OPENED": "(createSession is committed)",
-    "opening KEPT_LOCAL": "(with localSessionsEnabled)",
-    "local UPGRADED": "(before its first ephemeral node)",
-    "expired TOUCHED": "/ nothing: it is too late",
+    "live TOUCHED": "(a ping or a request) / start the timeout again",
+    "live after lifetime": "(the timeout and half a tick)",
+    "live CLOSE_PROPOSED": "(the client closes the session)",
+    "live RESUMED": "(the client has a new connection)",
+    "unknown INHERITED": "(by a new leader)",
+    "unknown KEPT_LOCAL": "(with localSessionsEnabled)",
+    "private UPGRADED": "(before its first ephemeral node)",
     "closing SESSION_CLOSED": "(closeSession is committed)",
   },
 };

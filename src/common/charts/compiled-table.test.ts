@@ -91,7 +91,7 @@ describe("compileTable", () => {
 
     refuse(
       plain.createMachine({ initial: "a", states: { a: { on: { X: { guard: () => true } } } } }),
-    ).toThrow("guards");
+    ).toThrow("the last transition of an event has no guard");
     refuse(plain.createMachine({ type: "parallel", states: { a: {}, b: {} } })).toThrow("parallel");
 
     const computed = setup({ actions: chartActions<Effect>() }).createMachine({

@@ -3,14 +3,16 @@
  * charts with very many instances, such as one per session: an instance is then one small integer,
  * and a step is an array read.
  *
- * The active leaf must be the chart's whole state. So the chart has no context, guards, parallel
- * states or history, at most one timer at a time, and only effects (named actions) whose params are
- * plain data. `compileTable` reports a violated rule. Other charts run in a `ChartRunner`.
+ * The active leaf must be the chart's whole state. So the chart has no context, parallel states or
+ * history, at most one timer at a time, and only effects (named actions) whose params are plain
+ * data. Its guards have names, and look only at the event. `compileTable` reports a violated rule.
+ * Other charts run in a `ChartRunner`.
  */
 import type {
   AnyMachineSnapshot,
   AnyStateMachine,
   AnyStateNode,
+  AnyTransitionDefinition,
   EventFromLogic,
   SnapshotFrom,
 } from "xstate";
@@ -18,7 +20,7 @@ import type { StateOf } from "../../../spec/chart-states.ts";
 import { assert } from "../assert.ts";
 import type { EffectOf } from "./chart-runner.ts";
 import { effectsIn, initialStep, step } from "./chart-step.ts";
-import { functionsIn } from "./hot-handlers.ts";
+import { functionsIn, type HotFunctions } from "./hot-handlers.ts";
 import { actionType, compileHotTable, pathOf, type StateConfiguration } from "./hot-table.ts";
 
 /**
@@ -32,7 +34,12 @@ export type EventTypeOf<M extends AnyStateMachine> = EventFromLogic<M>["type"] &
 /** An `after` transition of a state. */
 type Timer = AnyStateNode["after"][number];
 
-/** The table has a row for each leaf state and a column for each event type. */
+type Guard = (args: { readonly event: unknown }) => boolean;
+
+/**
+ * The table has a row for each leaf state. Each event type has a column, or several if guards
+ * choose among its transitions: `events` has the first, and `columnOf` the chosen one.
+ */
 export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
   /** The id of the chart. */
   readonly chart: string;
@@ -56,9 +63,14 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
   readonly #delays: AnyStateMachine["implementations"]["delays"];
   readonly #columns: number;
-  /** The next state and the effects of each cell, at the index `state * #columns + event`. */
+  /**
+   * The next state, effects, transition and guard of each cell, at the index `state * #columns +
+   * event`.
+   */
   readonly #next: Int16Array;
   readonly #effects: (readonly TEffect[])[];
+  readonly #transitions: (AnyTransitionDefinition | undefined)[];
+  readonly #guards: (Guard | undefined)[];
   readonly #configurations: readonly StateConfiguration[];
   readonly #final: readonly boolean[];
 
@@ -66,11 +78,15 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     checkCompilable(chart);
     this.chart = chart.id;
 
-    // The table is filled by sending events without any data, from which a delay could not be
-    // computed. So the interpreter gets delays of 0, and `delayMs` uses the real ones.
-    this.#delays = chart.implementations.delays;
+    // The table is filled by sending events without any data, from which neither a delay nor a
+    // guard could be computed. So the interpreter gets delays of 0, and guards of which only the
+    // one named `holding` is true. `delayMs` and `columnOf` use the real ones.
+    const { delays, guards } = chart.implementations;
+    let holding: string | undefined;
+    this.#delays = delays;
     const machine = chart.provide({
-      delays: Object.fromEntries(Object.keys(this.#delays).map((name) => [name, 0])),
+      delays: Object.fromEntries(Object.keys(delays).map((name) => [name, 0])),
+      guards: Object.fromEntries(Object.keys(guards).map((name) => [name, () => name === holding])),
     }) as M;
 
     const table = compileHotTable(machine);
@@ -79,7 +95,13 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     const snapshots = table.configurations.map(({ path }) => snapshotIn(machine, path));
 
     this.states = table.configurations.map(({ path }) => path as StateOf<M>);
-    const columns = Object.fromEntries(types.map((type, column) => [type, column]));
+    const choices = types.map((type) => this.states.map((path) => choicesIn(chart, path, type)));
+    const columns: Record<string, number> = {};
+    this.#columns = 0;
+    for (const [index, type] of types.entries()) {
+      columns[type] = this.#columns;
+      this.#columns += Math.max(...choices[index]!.map(({ length }) => length));
+    }
     this.events = columns as Record<EventTypeOf<M>, number>;
     this.initial = table.configurations.indexOf(table.of(start.snapshot));
     this.initialEffects = effectsIn<TEffect>(start.actions);
@@ -96,27 +118,45 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
 
     this.#configurations = table.configurations;
     this.#final = snapshots.map((snapshot) => snapshot.status === "done");
-    this.#columns = types.length;
-    this.#next = new Int16Array(this.states.length * types.length).fill(UNEXPECTED);
+    this.#next = new Int16Array(this.states.length * this.#columns).fill(UNEXPECTED);
     this.#effects = new Array(this.#next.length).fill([]);
+    this.#transitions = new Array(this.#next.length).fill(undefined);
+    this.#guards = new Array(this.#next.length).fill(undefined);
 
     // Send each event to each state, and record what the interpreter does.
     for (const [from, snapshot] of snapshots.entries()) {
-      for (const [column, type] of types.entries()) {
-        if (this.#final[from] || !table.of(snapshot).hasTransitionFor(type)) continue;
+      for (const [index, type] of types.entries()) {
+        if (this.#final[from]) continue;
 
-        const cell = from * types.length + column;
-        if (this.#configurations[from]?.handlerNames[type] !== undefined) {
+        for (const [choice, transition] of choices[index]![from]!.entries()) {
+          const cell = from * this.#columns + columns[type]! + choice;
+          const guard = transition.guard as string | undefined;
+          this.#transitions[cell] = transition;
+          this.#guards[cell] = chart.implementations.guards[guard ?? ""] as Guard | undefined;
+
           // A hot event is one that the chart passes to a handler. It never changes the state.
           this.#next[cell] = from;
-          continue;
-        }
+          if (this.#configurations[from]?.handlerNames[type] !== undefined) continue;
 
-        const reached = step(machine, snapshot as SnapshotFrom<M>, { type } as EventFromLogic<M>);
-        this.#next[cell] = table.configurations.indexOf(table.of(reached.snapshot));
-        this.#effects[cell] = effectsIn<TEffect>(reached.actions);
+          holding = guard;
+          const reached = step(machine, snapshot as SnapshotFrom<M>, { type } as EventFromLogic<M>);
+          this.#next[cell] = table.configurations.indexOf(table.of(reached.snapshot));
+          this.#effects[cell] = effectsIn<TEffect>(reached.actions);
+        }
       }
     }
+  }
+
+  /** The column of the first transition for this event whose guard holds. */
+  columnOf(state: number, event: EventFromLogic<M>): number {
+    let column = this.events[event.type as EventTypeOf<M>];
+    while (this.#guards[state * this.#columns + column]?.({ event }) === false) column++;
+    return column;
+  }
+
+  /** The chart's transition in a cell; undefined if the state does not handle the event. */
+  transition(state: number, column: number): AnyTransitionDefinition | undefined {
+    return this.#transitions[state * this.#columns + column];
   }
 
   /** Index of the state with this dotted path. */
@@ -149,6 +189,13 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     return (this.#configurations[state] as StateConfiguration).handlerNames;
   }
 
+  /** The handlers of all hot events, for each state. */
+  hot<Functions>(handlers: object): readonly HotFunctions<Functions>[] {
+    return this.#configurations.map((configuration) => ({
+      ...functionsIn<Functions>(configuration, handlers as Record<string, unknown>),
+    }));
+  }
+
   /**
    * The handler of a hot event for each state; undefined if the state does not handle the event.
    */
@@ -156,10 +203,7 @@ export class CompiledTable<M extends AnyStateMachine, TEffect = EffectOf<M>> {
     event: Event,
     handlers: object,
   ): readonly (Functions[Event] | undefined)[] {
-    return this.#configurations.map(
-      (configuration) =>
-        functionsIn<Functions>(configuration, handlers as Record<string, unknown>)[event],
-    );
+    return this.hot<Functions>(handlers).map((functions) => functions[event]);
   }
 
   isFinal(state: number): boolean {
@@ -189,6 +233,13 @@ function snapshotIn(machine: AnyStateMachine, path: string): AnyMachineSnapshot 
   );
 
   return machine.resolveState({ value, context: {} });
+}
+
+/** The transitions among which the innermost state that handles this event chooses. */
+function choicesIn(chart: AnyStateMachine, path: string, type: string): AnyTransitionDefinition[] {
+  let node: AnyStateNode | undefined = chart.getStateNodeById(`${chart.id}.${path}`);
+  while (node !== undefined && !node.transitions.has(type)) node = node.parent;
+  return node?.transitions.get(type) ?? [];
 }
 
 /** The events that the chart has transitions for. Of xstate's own, only those of timers count. */
@@ -225,10 +276,14 @@ function checkCompilable(machine: AnyStateMachine): void {
         !transition.eventType.includes("*"),
         `${where}: a chart that is compiled to a table has no wildcard events.`,
       );
+
+      // So the guards of a cell always choose a transition, and no outer state's.
+      const isLast =
+        (node.transitions.get(transition.eventType)?.at(-1) ?? transition) === transition;
       assert(
-        transition.guard === undefined,
-        `${where}, event ${transition.eventType}: a chart that is compiled ` +
-          "to a table has no guards.",
+        isLast ? transition.guard === undefined : typeof transition.guard === "string",
+        `${where}, event ${transition.eventType}: in a chart that is compiled to a table, the ` +
+          "last transition of an event has no guard, and each other one has a named guard.",
       );
     }
 

@@ -29,6 +29,22 @@ async function connectClient(host: RealHost, port: number) {
   return { client, accepted };
 }
 
+// After an ordinary close, the client would read all of it, and then the end of the stream.
+test("a client that is dropped does not get what the kernel has not sent yet", async () => {
+  const host = await RealHost.start();
+  const { client, accepted } = await connectClient(host, await listen(host, "client"));
+  const end = new SocketEnd(host, accepted.socket);
+  const sentBytes = 1_000_000;
+
+  host.emit(end.write(Buffer.alloc(sentBytes)), end.effect("drain"));
+  await end.gets("SOCKET_DRAINED");
+  host.emit(end.effect("destroy"));
+  await end.gets("SOCKET_CLOSED");
+
+  await new Promise((resolve) => client.resume().on("close", resolve));
+  expect(client.bytesRead).toBeLessThan(sentBytes);
+});
+
 test("a connection that is not made in time is given up", async () => {
   const host = await RealHost.start();
   vi.spyOn(dns, "lookup").mockReturnValue(new Promise(() => {}));

@@ -28,6 +28,7 @@ import {
   plain,
   plainAddress,
   type Transports,
+  tcpSocketOf,
 } from "./transport.ts";
 
 type ListenEffect = Extract<Effect, { type: "listen" }>;
@@ -100,6 +101,7 @@ interface HostSocket extends Duplex {
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
+  isForClient: boolean;
   /** The number of the last turn in which bytes have arrived. */
   lastInputTurn: number;
   /** null unless this is a client with TLS. */
@@ -412,8 +414,8 @@ export class Sockets {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
 
-    // Data that the kernel accepts at once was already sent, so that an answer written just before
-    // is not lost.
+    const { isForClient, carrier } = socket as HostSocket;
+    if (isForClient && carrier.bytesWritten > 0) resetAtClose(carrier);
     socket.destroy(socket.writableLength > 0 ? DISCARDED : undefined);
   }
 
@@ -507,6 +509,7 @@ export class Sockets {
     hostSocket.failure = undefined;
     hostSocket.lastInputTurn = 0;
     hostSocket.isForElection = port === "election";
+    hostSocket.isForClient = isForClients(port);
     hostSocket.copiesOnWrite = "encrypted" in socket;
     hostSocket.records =
       hostSocket.copiesOnWrite && isForClients(port) ? new RecordWriter(socket) : null;
@@ -519,6 +522,21 @@ export class Sockets {
 
 function isForClients(port: ListenPort): boolean {
   return port === "client" || port === "secureClient";
+}
+
+/**
+ * Makes the next `destroy` send a RST. After an ordinary close, the kernel would go on sending what
+ * it has accepted, which can take a slow link minutes. The client would believe in its locks that
+ * long.
+ */
+function resetAtClose(carrier: Socket): void {
+  // libuv refuses a reset while it is passing a FIN to the kernel, and would leave the socket open.
+  const isShuttingDown =
+    carrier.writableEnded && !carrier.writableFinished && carrier.writableLength === 0;
+  if (isShuttingDown) return;
+
+  // `resetAndDestroy` sets this flag too, but it takes no error, and throws for a TLS socket.
+  Object.assign(tcpSocketOf(carrier), { resetAndClosing: true });
 }
 
 /** For the server, the peer's end of a paused connection is unread, like the bytes before it. */

@@ -30,6 +30,8 @@ import type { ClientService } from "../requests/client-service.ts";
 import { writeBudgetOf } from "../requests/scheduler/request-limits.ts";
 import { Prepare } from "../requests/write/prepare.ts";
 import { maxLearnerPacketBytes } from "../requests/write/txn-size.ts";
+import { floorAsReport } from "../sessions/apache-peers.ts";
+import { ExpiryFloor } from "../sessions/floor.ts";
 import {
   connectTimeoutMs,
   ElectionPort,
@@ -111,6 +113,7 @@ export class EnsembleMember {
 
   readonly #options: EnsembleMemberOptions;
   readonly #history: OwnHistory;
+  readonly #floor: ExpiryFloor;
   readonly #electionPort: ElectionPort;
   readonly #earlyLearners: EarlyLearners;
   readonly #peer: Peer;
@@ -145,6 +148,7 @@ export class EnsembleMember {
       keepsSecret: (id) => this.#electionPort.keepsSecret(id),
     });
     this.#history = new OwnHistory(options);
+    this.#floor = new ExpiryFloor(options.environment, limitsOf(config).syncLimitMs);
 
     this.ports = new OwnPorts({ ...options, membership: this.membership });
     this.#earlyLearners = new EarlyLearners({ ...options, ports: this.ports });
@@ -185,6 +189,7 @@ export class EnsembleMember {
       log: options.storage.log,
       identity: this.identity,
       history: this.#history,
+      floor: this.#floor,
       port: this.#electionPort,
       peer: this.peer,
       roles: this.roles,
@@ -505,6 +510,7 @@ export class EnsembleMember {
       membership: this.#reconfiguration.forRoles,
       identity: this.identity,
       secret: this.secret,
+      floor: this.#floor,
       history: this.#history,
       log: storage.log,
       storage,
@@ -644,6 +650,7 @@ export class EnsembleMember {
       counters,
       logger,
       unexpected,
+      floorMs: () => this.#floor.remainingMs(this.peer.context.newEpoch),
       tracer: this.#options.tracer,
       reconfig,
       prepare: (tracker) =>
@@ -659,7 +666,10 @@ export class EnsembleMember {
 
     return {
       open: (upstream, epoch, proposedUpTo) => {
-        this.suspicion.prolongSessions(upstream, epoch);
+        if (upstream.ignoresFloor) {
+          const report = floorAsReport(replica.database.sessions, this.#floor.remainingMs(epoch));
+          upstream.authority?.keepAlive(report);
+        }
         service.open(upstream, epoch, proposedUpTo);
       },
       suspend: (keepMs) => service.suspend(keepMs),
@@ -667,7 +677,7 @@ export class EnsembleMember {
       close: () => service.close(effects()),
       synced: () => service.synced(),
       revalidated: (sessionId, valid) => service.sessions.revalidated(sessionId, valid),
-      renewed: () => service.sessions.renewed(),
+      renewed: (expiring) => service.sessions.renewed(expiring),
       primary: (broadcast, leadership) => new Primary(primaryOptions, broadcast, leadership),
     };
   }

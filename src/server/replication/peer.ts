@@ -603,9 +603,11 @@ export class Peer implements ReconfigurablePeer {
         return;
       }
 
-      case "ACKEPOCH":
-        learner.connection.ackEpoch(effect.epoch, effect.zxid);
+      case "ACKEPOCH": {
+        const floorMs = this.services.floor?.remainingMs(this.chart.context.newEpoch);
+        learner.connection.ackEpoch(effect.epoch, effect.zxid, floorMs);
         return;
+      }
 
       case "ACK":
         learner.acknowledgeNewLeader(effect.epoch);

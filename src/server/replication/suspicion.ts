@@ -18,13 +18,7 @@ import {
   type SuspicionEffect,
   suspicionMachine,
 } from "../../../spec/suspicion/suspicion.machine.ts";
-import {
-  type Epoch,
-  NO_EPOCH,
-  type ServerId,
-  type SessionId,
-  type Vote,
-} from "../../../spec/vocabulary.ts";
+import { NO_EPOCH, type ServerId, type Vote } from "../../../spec/vocabulary.ts";
 import { unreachable } from "../../common/assert.ts";
 import {
   ChartRunners,
@@ -36,7 +30,7 @@ import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import { patienceMsOf, type ServerConfig } from "../config/config.ts";
 import type { TxnLog } from "../persistence/log/txn-log.ts";
 import type { StorageHealth } from "../persistence/storage-health.ts";
-import type { Upstream } from "../sessions/upstream.ts";
+import type { ExpiryFloor } from "../sessions/floor.ts";
 import type { ElectionPort } from "./election/election-port.ts";
 import type { ElectionRole } from "./election/election-role.ts";
 import {
@@ -61,12 +55,13 @@ export interface SuspicionOptions extends ChartRunnersOptions {
     "diskIsFull" | "awaitedWrite" | "progress" | "backlogBytes"
   >;
   readonly log: Pick<TxnLog, "catchUpMark">;
-  readonly replica: Pick<Replica, "comparison" | "database">;
+  readonly replica: Pick<Replica, "comparison">;
   readonly environment: Environment;
   readonly counters: ServerCounters;
   readonly logger: Logger;
   readonly identity: { readonly id: string | null };
   readonly history: Pick<OwnHistory, "ignores" | "ignoreVotesFor">;
+  readonly floor: Pick<ExpiryFloor, "preVoted">;
   readonly port: ElectionPort;
   readonly peer: PeerChart;
   readonly roles: Readonly<Roles>;
@@ -100,9 +95,6 @@ const RECEIVING_STATES = [
   "following.synchronization.receivingHistory",
 ] as const;
 
-/** A session's timeout is a Java int on the wire. */
-const MAX_TIMEOUT_MS = 2 ** 31 - 1;
-
 /** The interval of beats in ms. Without heartbeats, beats only watch the disk. */
 export function beatMsOf({ suspectAfterMs, standalone, tickTimeMs }: ServerConfig): number {
   if (suspectAfterMs === 0 || standalone) return tickTimeMs / 2;
@@ -132,13 +124,6 @@ export class Suspicion {
 
   /** Whether the host's timer for the next beat has fired in this turn. */
   #isBeatDue = false;
-
-  /**
-   * By epoch: the monotonic time in ms at which syncLimit has passed since this server's last
-   * pre-vote in it. A new leader may be suspected before it serves, and the pre-vote against its
-   * predecessor must still count then.
-   */
-  readonly #keptUntilMs = new Map<Epoch, number>();
 
   /**
    * The disk's progress at the last beat, and at how many beats in a row a write has been waiting
@@ -214,30 +199,6 @@ export class Suspicion {
       // The pre-vote that completes the quorum may have arrived in this turn.
       this.#actOnVerdict();
     }
-  }
-
-  /**
-   * To be called when this server begins to serve in a new role.
-   *
-   * Apache's session timeouts are safe because its failover is slow: by the time that it has a new
-   * leader, the old leader and its learners have let their clients go. If this server has voted
-   * to replace that leader sooner, they may still be answering. So it reports all sessions to the
-   * new leader, with timeouts that begin only syncLimit after its pre-vote. That leader may be this
-   * server, or one that knows nothing of the suspicion.
-   */
-  prolongSessions(upstream: Upstream, epoch: Epoch): void {
-    const { environment, replica } = this.#options;
-    const earlier = [...this.#keptUntilMs].filter(([preVoteEpoch]) => preVoteEpoch < epoch);
-    const keptUntilMs = Math.max(...earlier.map(([, untilMs]) => untilMs));
-
-    const extraMs = Math.ceil(keptUntilMs - environment.monotonicMs());
-    if (extraMs <= 0) return;
-
-    const sessions = [...replica.database.sessions].map(([sessionId, timeoutMs]) => ({
-      sessionId: sessionId as SessionId,
-      timeoutMs: Math.min(timeoutMs + extraMs, MAX_TIMEOUT_MS),
-    }));
-    upstream.authority?.keepAlive(sessions);
   }
 
   #beat(): void {
@@ -668,7 +629,7 @@ export class Suspicion {
   }
 
   #recordPreVote(): void {
-    const { peer, environment } = this.#options;
+    const { peer, floor } = this.#options;
     const epoch = peer.context.currentEpoch;
 
     // A server that learns late of a new leader has had no part in its election. It would only
@@ -676,13 +637,7 @@ export class Suspicion {
     const isReplaced = this.#heartbeats.some(
       ({ heartbeat }) => heartbeat.isEstablished && heartbeat.currentEpoch > epoch,
     );
-    if (isReplaced) return;
-
-    const nowMs = environment.monotonicMs();
-    for (const [earlier, untilMs] of this.#keptUntilMs) {
-      if (untilMs <= nowMs) this.#keptUntilMs.delete(earlier);
-    }
-    this.#keptUntilMs.set(epoch, nowMs + this.chart.context.syncLimitMs);
+    if (!isReplaced) floor.preVoted(epoch);
   }
 
   /**

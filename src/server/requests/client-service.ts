@@ -8,10 +8,7 @@
  * - The *upstream* is this server's current role (leader, follower, observer, standalone or
  *   read-only), to which writes, syncs and requests for sessions go.
  * - A *turn* is one turn of the event loop. Output is collected, and sent at the end of the turn.
- * - A *lease* is the time for which this server knows that a session cannot expire. The owner of
- *   an ephemeral node is answered only while its lease is fresh.
- * - A *move* is the txn that records that a session continues on a new connection.
- * - An *orphan* is a submitted write whose connection has ended.
+ * - *Leases*, *moves* and *orphans* belong to the rules of sessions (docs/sessions.md).
  *
  * Unlike in Apache ZooKeeper, clients stay connected while a new leader is elected. The serving
  * chart (spec/serving/serving.machine.ts) decides what happens to them between two roles.
@@ -264,12 +261,10 @@ export class ClientService {
       }
     }
 
-    // One chunk can hold both the ConnectRequest and the first requests.
+    // Each of these steps may establish or end the connection.
     if (awaitsFirstFrame[connection.state]) this.#openings.takeFirstFrame(connection);
-    if (isServed[connection.state]) {
-      this.sessions.heard(connection);
-      this.#requests.scheduler.read(connection);
-    }
+    if (isServed[connection.state]) this.sessions.heard(connection);
+    if (isServed[connection.state]) this.#requests.scheduler.read(connection);
 
     // The chunk's memory is reused after this call, so the unread rest is copied.
     connection.decoder.copyUnread();
@@ -361,7 +356,7 @@ export class ClientService {
   #reportAndSend(effects: Effects): void {
     const minTimeoutMs = this.#options.config.minSessionTimeoutMs;
     this.sessions.leases.send({ type: "TURN_ENDED", minTimeoutMs });
-    this.memory.trafficBytes += this.#connections.flush(effects, this.sessions.holdsOutput);
+    this.memory.trafficBytes += this.#connections.flush(effects, this.#mustHoldOutput);
   }
 
   // ---- the ensemble
@@ -448,7 +443,7 @@ export class ClientService {
   close(effects: Effects): void {
     // Output that is ready, and need not be held back, is still sent.
     this.#notifications.endTurn(this.#disconnectOverflowed);
-    this.#connections.flush(effects, this.sessions.holdsOutput, Number.POSITIVE_INFINITY);
+    this.#connections.flush(effects, this.#mustHoldOutput, Number.POSITIVE_INFINITY);
 
     this.chart.send({ type: "ROLE_ENDED" });
     this.#connections.takeEffects(effects);
@@ -546,8 +541,8 @@ export class ClientService {
 
     return {
       bySession: connections.bySession,
+      all: () => connections.all.values(),
       oldestUnreadSocket: () => connections.oldestUnreadSocket,
-      holdsAllOutput: () => this.chart.hasTag("holdsOutput"),
       attach: (connection, sessionId) => this.#openings.attach(connection, sessionId),
       confirm: (connection) => {
         this.#openings.confirm(connection);
@@ -563,7 +558,7 @@ export class ClientService {
       answerClose: (connection) =>
         this.#requests.answerHere(connection, OpCode.closeSession, ErrorCode.OK),
       end: (connection, reason) => connections.end(connection, reason),
-      sendAway: (connection, reason) => connections.step(connection, "LEASE_ENDED", reason),
+      sendAway: (connection, reason) => connections.reset(connection, reason),
       turnAway: (connection, why) => connections.drop(connection, why, "debug"),
     };
   }
@@ -613,7 +608,7 @@ export class ClientService {
     this.#requests.open(role, newEpoch);
     this.#requests.scheduler.limits.releaseOrphans();
     this.sessions.resubmitted({ newEpoch });
-    this.#openings.open(role, newEpoch);
+    this.#openings.open(role);
   }
 
   #dropAll(): void {
@@ -627,6 +622,10 @@ export class ClientService {
     this.#options.counters.connectionsRejected++;
     this.#connections.drop(connection, reason);
   }
+
+  /** Output waits while the tree may show uncommitted txns, or while an owner's lease is old. */
+  readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
+    this.chart.hasTag("holdsOutput") || this.sessions.leases.holdsOutput(connection);
 
   readonly #disconnectOverflowed = (connection: ClientConnection, reason: string): void => {
     this.#connections.disconnect(connection, reason, this.memory.usedBy(connection));

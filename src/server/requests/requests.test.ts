@@ -194,7 +194,11 @@ test("requests after closeSession are not read", () => {
 
 test("a late write of a client that moved to another server is refused, without a reply on the old connection", () => {
   const { server, client } = pair();
-  server.tracker.revalidate(client.sessionId, 10_000, 9 as ServerId, server.time.ms);
+  server.tracker.resume(
+    { sessionId: client.sessionId, timeoutMs: 10_000 },
+    9 as ServerId,
+    server.time.ms,
+  );
   expect(pipeline(client, [op.setData("/n", "late"), op.getData("/n")])).toEqual([]);
   expect(commitOne(server, client)).toEqual([]);
   expect(client.closed).toBe(true);
@@ -203,7 +207,11 @@ test("a late write of a client that moved to another server is refused, without 
 
 test("the same applies to a multi", () => {
   const { server, client } = pair();
-  server.tracker.revalidate(client.sessionId, 10_000, 9 as ServerId, server.time.ms);
+  server.tracker.resume(
+    { sessionId: client.sessionId, timeoutMs: 10_000 },
+    9 as ServerId,
+    server.time.ms,
+  );
   pipeline(client, [op.multi([op.setData("/n", "late")])]);
   expect(commitOne(server, client)).toEqual([]);
   expect(client.closed).toBe(true);
@@ -294,7 +302,7 @@ test("a learner reports each active session to its leader once", () => {
     const ids: bigint[] = [];
     (server as AuthorityLink).renew = (sessions) => {
       ids.push(...sessions.map(({ sessionId }) => sessionId));
-      server.service.sessions.renewed();
+      server.service.sessions.renewed([]);
     };
 
     server.service.sessions.leases.tick();

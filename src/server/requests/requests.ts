@@ -59,6 +59,10 @@ const { events } = writeTable;
 /** The zxid in the reply to a request with an unknown opcode. */
 const NO_ZXID = -1;
 
+/** Frequent events of the write-access chart. */
+const WRITE = { type: "WRITE" } as const;
+const INPUT_EXHAUSTED = { type: "INPUT_EXHAUSTED" } as const;
+
 /** The hot event of a connection's chart: one request as bytes. The state selects the handler. */
 interface ConnectionFunctions {
   REQUEST(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
@@ -184,6 +188,10 @@ export class Requests implements Executor {
       "Requests are read only while this server is serving clients.",
     );
     handle.call(this, connection, bytes, start, end);
+  }
+
+  inputExhausted(connection: ClientConnection): void {
+    if (!connection.hasPartialRequest) this.#gate.fence.send(connection, INPUT_EXHAUSTED);
   }
 
   mustWait(connection: ClientConnection, request: PendingRequest): boolean {
@@ -533,19 +541,12 @@ export class Requests implements Executor {
 
   /** The request's record still lies in the received chunk, and is copied only if it is needed. */
   #write(connection: ClientConnection, request: PendingRequest): void {
-    // The session has moved on to another connection.
-    if (connection.writeAccess === "superseded") {
-      this.#connections.end(connection, "moved");
-      return;
-    }
-
-    // The client may have abandoned this connection. If it is still there, it learns the current
-    // zxid from the refusal, so that its next connection is not in doubt.
-    if (connection.writeAccess !== "granted") {
+    const verdict = this.#gate.fence.send(connection, WRITE);
+    if (verdict === "write.refuse") {
       this.#connections.step(connection, "LAST_REQUEST");
       this.#refuse(connection, request.xid, request.op, ErrorCode.CONNECTIONLOSS);
-      return;
     }
+    if (verdict !== "write.accept") return;
 
     if (this.#keeper !== null) {
       request.keeperWrite = KeeperWrite.of(request.op, request.bytes, request.start, request.end);
@@ -633,6 +634,7 @@ export class Requests implements Executor {
 
     connection.lastReplyMs = nowMs;
     connection.lastReplyOp = op;
+    connection.hasUnsentReply = true;
     connection.counters.sent++;
     connection.counters.countReply(op, xid, zxid, nowMs, latencyMs);
     connection.endMessage();

@@ -215,7 +215,7 @@ test("random requests, chunk sizes and times of commits violate no rule", () => 
         expect(server.service.watches.watchCount).toBe(0);
         expect(server.database.sessions.size).toBe(0);
         expect(server.database.ephemeralCount).toBe(0);
-        expect(server.tracker.size).toBe(0);
+        expect(server.tracker.sessions.size).toBe(0);
       },
     ),
     { numRuns: 150 },

@@ -13,6 +13,7 @@ import { OpCode } from "../../common/protocol/opcodes.ts";
 import { MOVE_CXID, type Txn } from "../../common/protocol/txn.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
+import { threshold } from "../../common/threshold.ts";
 import type { Database } from "../tree/database.ts";
 import { mayBeUnreadTtl } from "../tree/ephemeral-owner.ts";
 import { reportExpiry } from "./expiry-report.ts";
@@ -33,11 +34,11 @@ export interface Proposer {
   /** False once this leader is stepping down, and drops all requests. */
   readonly mayPropose: boolean;
 
+  /** Whether a txn can be proposed now, ahead of the requests that are waiting. */
+  readonly hasRoom: boolean;
+
   /** Runs the task now, or after the requests that are waiting. */
   inOrder(task: () => void): void;
-
-  /** Submits these requests ahead of those that are waiting. */
-  submitFirst(requests: readonly WriteRequest[]): void;
 
   /** Proposes a txn without waiting. Returns its zxid, or null if this leader has dropped it. */
   propose(request: WriteRequest): Zxid | null;
@@ -55,6 +56,10 @@ export interface Proposer {
 export interface AuthorityOptions {
   readonly self: ServerId;
   readonly tickTimeMs: number;
+
+  /** How long timeouts must wait before they begin (floor.ts). */
+  floorMs(): number;
+
   readonly database: Pick<Database, "sessions" | "ephemeralOwners" | "ephemeralsOf">;
 
   /** This server's own gate. */
@@ -71,11 +76,17 @@ export interface AuthorityOptions {
   readonly tracer?: Tracer | null;
 }
 
+/** A confirmation names at most this many sessions, so that any learner accepts its packet. */
+const MAX_NAMED_SESSIONS = threshold("named sessions", 256, 1);
+
 export class SessionAuthority implements AuthorityLink {
   readonly tracker: SessionTracker;
 
   readonly #options: AuthorityOptions;
   readonly #proposer: Proposer;
+
+  /** The sessions whose clients were heard after their expiry was proposed, until its commit. */
+  private readonly announced = new Set<SessionId>();
 
   /** When sessions were last checked for expiry. */
   private checkedAtMs: number;
@@ -88,14 +99,28 @@ export class SessionAuthority implements AuthorityLink {
     this.#proposer = proposer;
     this.checkedAtMs = this.#nowMs;
 
-    // All timeouts start again, because a new leader cannot know when its predecessor last heard
-    // from a client. Expiring a session early would break a lease that the predecessor has granted.
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
-      unexpected: (state, event) => options.unexpected("session", state, event),
       tracer: options.tracer,
+      unexpected: (state, event) => options.unexpected("session", state, event),
+      perform: (effect, id) => {
+        if (effect === "close.propose") proposer.propose(this.#closeOf(id));
+        if (effect === "expiry.announce") this.announced.add(id);
+      },
     });
-    this.tracker.restart(options.database.sessions, this.#nowMs);
+
+    // All timeouts start again, because a new leader cannot know when its predecessor last heard
+    // from a client. Expiring a session early would break a lease that the predecessor has granted.
+    for (const [id, timeoutMs] of options.database.sessions) {
+      this.tracker.add("INHERITED", { sessionId: id as SessionId, timeoutMs }, null, this.#nowMs);
+    }
+    this.applyFloor();
+  }
+
+  /** To be called when the floor may have risen. */
+  applyFloor(): void {
+    const remainingMs = this.#options.floorMs();
+    if (remainingMs > 0) this.tracker.raiseFloor(this.#nowMs + remainingMs);
   }
 
   /**
@@ -143,12 +168,12 @@ export class SessionAuthority implements AuthorityLink {
   }
 
   #move(session: ActiveSession, owner: ServerId, answer: (isAlive: boolean) => void): void {
-    const { sessionId, timeoutMs } = session;
-    const isAlive = this.tracker.revalidate(sessionId, timeoutMs, owner, this.#nowMs);
+    const { sessionId } = session;
+    const isAlive = this.tracker.resume(session, owner, this.#nowMs);
 
     // A standalone server has no other servers or later leaders that must learn of the move.
-    if (this.#proposer.mode === "standalone") {
-      answer(isAlive);
+    if (isAlive && this.#proposer.mode === "standalone") {
+      answer(true);
       return;
     }
 
@@ -168,16 +193,6 @@ export class SessionAuthority implements AuthorityLink {
 
   // ---- signs of life
 
-  /** Tells whether a session lives, once a quorum has confirmed the leadership. Needs no disk. */
-  checkSession(
-    { sessionId, timeoutMs }: ActiveSession,
-    answer: (isAlive: boolean) => void,
-    heardBy = this.#options.self,
-  ): void {
-    const isAlive = this.tracker.touch(sessionId, timeoutMs, this.#nowMs, heardBy);
-    this.#proposer.afterQuorum(() => answer(isAlive));
-  }
-
   keepAlive(sessions: readonly ActiveSession[]): void {
     for (const { sessionId, timeoutMs } of sessions) this.touch(sessionId, timeoutMs);
   }
@@ -187,83 +202,86 @@ export class SessionAuthority implements AuthorityLink {
    * other leader has taken over.
    */
   renew(): void {
-    this.#proposer.afterQuorum(() => this.#options.gate.renewed());
+    this.confirm((expiring) => this.#options.gate.renewed(expiring));
   }
 
-  /** The session's client was active, so its timeout starts again. */
-  touch(sessionId: SessionId, timeoutMs: number, heardBy = this.#options.self): void {
-    this.tracker.touch(sessionId, timeoutMs, this.#nowMs, heardBy);
+  /**
+   * Confirms all reports so far, once a quorum has confirmed the leadership. `answer` gets the
+   * reported sessions that have expired, or null if they are too many. It need not name one whose
+   * expiry is committed, because a server applies that txn before it gets the confirmation.
+   */
+  confirm(answer: (expiring: readonly SessionId[] | null) => void): void {
+    const { announced } = this;
+    this.#proposer.afterQuorum(() =>
+      answer(announced.size > MAX_NAMED_SESSIONS.value ? null : [...announced]),
+    );
+  }
+
+  touch(sessionId: SessionId, timeoutMs: number, heardBy = this.#options.self): boolean {
+    this.tracker.touch(sessionId, timeoutMs, heardBy, this.#nowMs);
+    return this.announced.size === 0 || !this.announced.has(sessionId);
   }
 
   connectedFrom(sessionId: SessionId, remote: RemoteAddress): void {
-    this.tracker.connectedFrom(sessionId, remote);
-  }
-
-  isExpiring(sessionId: SessionId): boolean {
-    return this.tracker.hasExpired(sessionId);
+    const session = this.tracker.sessions.get(sessionId);
+    if (session !== undefined) session.remote = remote;
   }
 
   // ---- expiry
 
-  /** Called every half tick: expires the sessions whose deadlines have passed. */
-  tick(): void {
-    if (!this.#beginExpiryCheck()) return;
-
-    const expired = this.tracker.expire(this.#nowMs);
-    if (expired.length === 0) return;
-
-    // The waiting requests of these sessions will now be rejected. Their clients must not learn
-    // that before the closeSession is committed, so it goes ahead of all waiting requests.
-    this.#proposer.submitFirst(expired.map((id) => this.#closeOf(id)));
-
-    const { counters, logger } = this.#options;
-    counters.sessionsExpired += expired.length;
-    logger({ level: "info", message: "sessions expired", data: { count: expired.length } });
+  /** Whether the last check may have left sessions to expire. */
+  get mayHaveDue(): boolean {
+    return this.#proposer.mayPropose && this.tracker.mayHaveDue(this.checkedAtMs);
   }
 
   /**
-   * Begins a check for expired sessions, unless a quorum has not yet answered the pings of the last
-   * one. Without such answers no lease is renewed, and servers turn their clients away. These
-   * clients cannot keep their sessions alive, and must not lose them for that.
-   * @returns whether sessions may be expired now
+   * Called at the end of each turn: expires the sessions that were due at the last check, as far as
+   * their closeSessions can be proposed at once. The others live on, and may yet be heard from.
    */
-  #beginExpiryCheck(): boolean {
-    if (!this.arePingsAnswered()) return false;
+  expireDue(): void {
+    let count = 0;
+    while (this.mayHaveDue && this.#proposer.hasRoom) {
+      if (this.tracker.expireNext(this.checkedAtMs)) count++;
+    }
+    if (count === 0) return;
+
+    const { counters, logger } = this.#options;
+    counters.sessionsExpired += count;
+    logger({ level: "info", message: "sessions expired", data: { count } });
+  }
+
+  /**
+   * Called every half tick. Begins a check for expired sessions, unless a quorum has not yet
+   * answered the pings of the last one. Without such answers no lease is renewed, and servers turn
+   * their clients away. These clients must not lose their sessions for that.
+   */
+  tick(): void {
+    if (!this.arePingsAnswered()) return;
 
     // The sessions get the time of the skipped checks back, also after a pause of this process.
     const nowMs = this.#nowMs;
     const intervalMs = this.#options.tickTimeMs / 2;
     const skippedChecks = Math.round((nowMs - this.checkedAtMs) / intervalMs - 1);
-    this.tracker.postpone(skippedChecks * intervalMs, nowMs);
+    if (skippedChecks > 0) this.tracker.postpone(skippedChecks * intervalMs, nowMs);
 
     this.checkedAtMs = nowMs;
     this.arePingsAnswered = this.#proposer.watchPings();
-    return true;
   }
 
   /** A txn is committed. To be called before it is applied to the tree. */
-  committed(txn: Txn): void {
-    if (txn.type !== OpCode.createSession && txn.type !== OpCode.closeSession) return;
-
-    this.#reportIfExpired(txn);
-    this.tracker.applied(txn);
-  }
-
-  /**
-   * An expiry is described when it is committed: only then is it certain, and so is the list of its
-   * nodes. Commits also come in slices, so that thousands of reports do not block the event loop.
-   */
-  #reportIfExpired({ sessionId, body }: Txn): void {
+  committed({ sessionId, body }: Txn): void {
     if (body.type !== OpCode.closeSession) return;
 
-    const contact = this.tracker.lastContactOfExpired(sessionId);
-    if (contact === null) return;
+    // An expiry is described only now, when it is certain, and so is the list of its nodes. Commits
+    // also come in slices, so that thousands of reports do not block the event loop.
+    const session = this.tracker.sessions.get(sessionId);
+    if (session?.stateName === "expiring") {
+      const paths = body.paths ?? this.#options.database.ephemeralsOf(sessionId);
+      reportExpiry(this.#options, session, paths);
+    }
 
-    const { database, self } = this.#options;
-    const paths = body.paths ?? database.ephemeralsOf(sessionId);
-    const wasHeardElsewhere = contact.server !== null && contact.server !== self;
-    const remote = wasHeardElsewhere ? null : contact.remote;
-    reportExpiry(this.#options, sessionId, { ...contact, remote }, paths);
+    this.announced.delete(sessionId);
+    this.tracker.send(sessionId, { type: "SESSION_CLOSED" });
   }
 
   #closeOf(sessionId: SessionId): WriteRequest {

@@ -3,10 +3,12 @@ import { assert } from "../../common/assert.ts";
 /** The `bucketMs` of a member that is not in the queue. */
 export const NO_BUCKET = -1;
 
-/** The fields that an `ExpiryQueue` keeps in each of its members. Only the queue writes them. */
+/** The fields that an `ExpiryQueue` keeps in each of its members. */
 export interface Expiring {
-  /** When the member expires if it is not touched again: a multiple of the tick. */
-  deadlineMs: number;
+  /**
+   * When the member expires. Its owner may move that to a later time, without telling the queue.
+   */
+  readonly deadlineMs: number;
 
   /** The time of the bucket that contains the member, or NO_BUCKET. */
   bucketMs: number;
@@ -16,66 +18,39 @@ export interface Expiring {
 }
 
 /**
- * Finds the sessions whose timeouts have passed, for `SessionTracker` (ZooKeeper's ExpiryQueue).
- * Deadlines are rounded up to whole ticks, and the members with the same deadline share a bucket.
+ * Finds the sessions whose deadlines have passed, for `SessionTracker` (ZooKeeper's ExpiryQueue).
+ * The members whose deadlines lie in the same interval share a bucket.
  *
  * Sessions are touched far more often than they expire. So a touch only changes the member's
  * deadline, and the member is moved when its old bucket is due: once per timeout instead of once
  * per touch. All times are monotonic.
  */
 export class ExpiryQueue<T extends Expiring> {
-  readonly #tickMs: number;
-  readonly #buckets = new Map<number, T[]>();
+  readonly #intervalMs: number;
 
-  /** Time of the first bucket that is not due yet. */
-  #nextMs = 0;
+  /** By the beginning of their intervals. */
+  private readonly buckets = new Map<number, T[]>();
 
-  constructor(tickMs: number) {
-    assert(
-      tickMs > 0,
-      "The interval at which sessions are checked for expiry is longer than 0 ms.",
-    );
-    this.#tickMs = tickMs;
+  /** The time of the first bucket that has not been emptied. */
+  private nextMs = 0;
+
+  constructor(intervalMs: number) {
+    assert(intervalMs > 0, "The interval at which sessions are checked is longer than 0 ms.");
+    this.#intervalMs = intervalMs;
   }
 
-  /**
-   * Sets the deadline to the first tick after `nowMs + timeoutMs`, and adds the member if it is not
-   * in the queue. The new deadline must not be earlier than the old one. O(1).
-   */
-  touch(member: T, timeoutMs: number, nowMs: number): void {
-    const deadlineMs = this.#tickAfter(nowMs + timeoutMs);
-    assert(
-      member.bucketMs === NO_BUCKET || deadlineMs >= member.deadlineMs,
-      "A sign of life never makes a session expire earlier.",
-    );
-    member.deadlineMs = deadlineMs;
-
-    // The later deadline is noticed when the member's bucket is due.
-    if (member.bucketMs >= 0) return;
-
-    // `expire` does not advance the time of an empty queue.
-    if (this.#buckets.size === 0) this.#nextMs = this.#tickAfter(nowMs);
-    this.#insert(member);
-  }
-
-  /** Moves the deadline by whole ticks, but not beyond the one that `touch` would set now. */
-  postpone(member: T, byMs: number, timeoutMs: number, nowMs: number): void {
-    // `expire` would never visit a bucket between two ticks.
-    assert(byMs % this.#tickMs === 0, "The expiry of a session is postponed by whole ticks.");
-
-    const postponedMs = Math.min(member.deadlineMs + byMs, this.#tickAfter(nowMs + timeoutMs));
-    member.deadlineMs = Math.max(member.deadlineMs, postponedMs);
+  add(member: T, nowMs: number): void {
+    // `takeDue` does not advance the time of an empty queue.
+    if (this.buckets.size === 0) this.nextMs = this.#bucketOf(nowMs);
+    this.#insert(member, this.nextMs);
   }
 
   /** Takes the member out of the queue, if it is in it. O(1). */
   remove(member: T): void {
-    if (member.bucketMs < 0) return;
+    if (member.bucketMs === NO_BUCKET) return;
 
-    const bucket = this.#buckets.get(member.bucketMs);
-    assert(
-      bucket?.[member.slot] === member,
-      "An entry of the expiry queue is in the bucket for its expiry time.",
-    );
+    const bucket = this.buckets.get(member.bucketMs);
+    assert(bucket?.[member.slot] === member, "A member of the expiry queue knows its place.");
 
     // The bucket's last member takes the place of the removed one.
     const last = bucket.pop() as T;
@@ -87,46 +62,48 @@ export class ExpiryQueue<T extends Expiring> {
     member.bucketMs = NO_BUCKET;
   }
 
-  /** Removes every member whose deadline has passed and calls `expired` for it. */
-  expire(nowMs: number, expired: (member: T) => void): void {
-    for (; this.#nextMs <= nowMs && this.#buckets.size > 0; this.#nextMs += this.#tickMs) {
-      const bucket = this.#buckets.get(this.#nextMs);
-      if (bucket === undefined) continue;
-      this.#buckets.delete(this.#nextMs);
+  /** False if `takeDue` would certainly find nothing. */
+  mayHaveDue(nowMs: number): boolean {
+    return this.nextMs <= nowMs && this.buckets.size > 0;
+  }
 
-      for (const member of bucket) {
+  /**
+   * Removes and returns a member whose deadline has passed. A caller that asks once in each
+   * interval gets a member at its first call after the deadline.
+   */
+  takeDue(nowMs: number): T | undefined {
+    while (this.mayHaveDue(nowMs)) {
+      const followingMs = this.nextMs + this.#intervalMs;
+      const member = this.buckets.get(this.nextMs)?.pop();
+
+      if (member === undefined) {
+        this.buckets.delete(this.nextMs);
+        this.nextMs = followingMs;
+      } else if (member.deadlineMs > nowMs) {
+        this.#insert(member, followingMs);
+      } else {
         member.bucketMs = NO_BUCKET;
-
-        // A member that was touched since it came here moves to a later bucket. After a long pause
-        // of the process, that bucket may be due in this same loop.
-        if (member.deadlineMs > this.#nextMs) {
-          this.#insert(member);
-        } else {
-          expired(member);
-        }
+        return member;
       }
     }
+
+    return undefined;
   }
 
-  /** Empties the queue. Its former members must not be used with it again. */
-  clear(): void {
-    this.#buckets.clear();
-  }
-
-  #insert(member: T): void {
-    const { deadlineMs } = member;
-    let bucket = this.#buckets.get(deadlineMs);
+  #insert(member: T, earliestMs: number): void {
+    const bucketMs = Math.max(this.#bucketOf(member.deadlineMs), earliestMs);
+    let bucket = this.buckets.get(bucketMs);
     if (bucket === undefined) {
       bucket = [];
-      this.#buckets.set(deadlineMs, bucket);
+      this.buckets.set(bucketMs, bucket);
     }
 
-    member.bucketMs = deadlineMs;
+    member.bucketMs = bucketMs;
     member.slot = bucket.length;
     bucket.push(member);
   }
 
-  #tickAfter(timeMs: number): number {
-    return Math.floor(timeMs / this.#tickMs) * this.#tickMs + this.#tickMs;
+  #bucketOf(timeMs: number): number {
+    return Math.floor(timeMs / this.#intervalMs) * this.#intervalMs;
   }
 }

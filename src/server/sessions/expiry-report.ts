@@ -1,21 +1,13 @@
 /** What the log says about a session that has expired: who has lost which locks, and when. */
-import { formatSessionId, type ServerId, type SessionId } from "../../../spec/vocabulary.ts";
+import { formatSessionId, type ServerId } from "../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import { shorten } from "../../common/untrusted-text.ts";
+import type { TrackedSession } from "./session-tracker.ts";
 
-/** The last sign of life of a session's client, as far as one leader knows it. */
-export interface LastContact {
-  /** Monotonic time in ms. If `server` is null, it is the time at which this leader began. */
-  readonly atMs: number;
-
-  /** The server that has heard the client; null if none has under this leader. */
-  readonly server: ServerId | null;
-
-  /** Known only for the leader's own clients, because servers do not exchange addresses. */
-  readonly remote: RemoteAddress | null;
-
-  readonly timeoutMs: number;
+interface ReportOptions {
+  readonly self: ServerId;
+  readonly logger: Logger;
+  readonly environment: Environment;
 }
 
 // A client chooses the number and the length of its paths. The transaction log has all of them.
@@ -25,13 +17,16 @@ const MAX_PATH_CHARACTERS = 256;
 
 /** Logs the expiry of a session, with the paths of the ephemeral nodes that go with it. */
 export function reportExpiry(
-  { logger, environment }: { readonly logger: Logger; readonly environment: Environment },
-  sessionId: SessionId,
-  { atMs, server, remote, timeoutMs }: LastContact,
+  { self, logger, environment }: ReportOptions,
+  { id, heardAtMs, heardBy: server, remote: address, timeoutMs }: TrackedSession,
   paths: readonly string[],
 ): void {
-  const session = formatSessionId(sessionId);
-  const heardAt = new Date(environment.wallMs() - (environment.monotonicMs() - atMs)).toISOString();
+  const session = formatSessionId(id);
+  const silentMs = environment.monotonicMs() - heardAtMs;
+  const heardAt = new Date(environment.wallMs() - silentMs).toISOString();
+
+  // Servers do not exchange addresses, so the leader knows only those of its own clients.
+  const remote = (server ?? self) === self ? address : null;
   const pathsFrom = (start: number): string[] =>
     paths.slice(start, start + PATHS_PER_MESSAGE).map((path) => shorten(path, MAX_PATH_CHARACTERS));
 

@@ -9,7 +9,6 @@ import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
 import type { ServerCounters } from "../../common/telemetry/counters.ts";
 import type { Lease } from "./lease.ts";
-import type { WriteAccess } from "./write-access.ts";
 
 /** A client's connection, as far as its session is concerned. */
 export interface SessionConnection {
@@ -25,7 +24,9 @@ export interface SessionConnection {
   createsSession: boolean;
 
   readonly lease: Lease;
-  writeAccess: WriteAccess;
+
+  /** State in the write-access chart. */
+  writeAccess: number;
 
   /** How many moves of the session were applied while this connection waited for its own. */
   appliedMoves: number;
@@ -49,6 +50,9 @@ export interface SessionConnection {
 
   /** Whether its unsent output is nothing but the reply to a ping. */
   readonly hasOnlyPingReply: boolean;
+
+  /** Whether its unsent output contains a reply, and not only watch events. */
+  readonly hasUnsentReply: boolean;
 }
 
 /** Why the rules of sessions end a connection. */
@@ -58,6 +62,7 @@ export type SessionEndReason =
   | "moved"
   | "noLeader"
   | "unknownOutcome"
+  | "silent"
   | "unconfirmed"
   | "behind";
 
@@ -66,11 +71,11 @@ export interface Clients<C> {
   /** The connection of each session that is served or requested here. */
   readonly bySession: ReadonlyMap<SessionId, C>;
 
+  /** All connections, including closed ones whose output the kernel may still be sending. */
+  all(): Iterable<C>;
+
   /** The oldest socket that can still ask for a session; infinite if there is none. */
   oldestUnreadSocket(): number;
-
-  /** Whether no client may be sent anything, because the tree may show uncommitted txns. */
-  holdsAllOutput(): boolean;
 
   /** Makes the connection the one of this session. It then waits for the ensemble. */
   attach(connection: C, sessionId: SessionId): void;
@@ -94,7 +99,7 @@ export interface Clients<C> {
   /** Closes the connection after its output, unless that waits for a lease. */
   end(connection: C, reason: SessionEndReason): void;
 
-  /** Closes the connection, and discards its output. */
+  /** Resets the connection, which discards its output in this process and in the kernel. */
   sendAway(connection: C, reason: SessionEndReason): void;
 
   /** Closes a connection that has no session yet, so that its client tries another server. */

@@ -48,7 +48,10 @@ export class SessionGate<C extends SessionConnection> {
 
   constructor(options: GateOptions<C>) {
     this.#options = options;
-    this.leases = new Leases(options);
+    this.leases = new Leases(options, {
+      markActive: this.markActive,
+      confirmed: (connection) => this.#answerBeforeMove(connection),
+    });
     this.fence = new WriteFence(options.clients);
   }
 
@@ -99,6 +102,9 @@ export class SessionGate<C extends SessionConnection> {
     this.wasObserver = isObserver;
 
     this.revalidations.clear();
+    for (const connection of this.#options.clients.bySession.values()) {
+      if (connection.isOpening) this.#repeatRequest(connection, { newEpoch });
+    }
   }
 
   roleEnded(): void {
@@ -160,7 +166,7 @@ export class SessionGate<C extends SessionConnection> {
 
     // The authority may have answered during the call.
     if (!connection.awaitsSession) return;
-    timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, () => this.#checkSession(connection));
+    timers.set(slowMoveTimer(connection), SLOW_MOVE_MS, () => this.#reportSlowMove(connection));
   }
 
   /** Passes a client's write to the leader, unless it is the close of a local session. */
@@ -174,8 +180,12 @@ export class SessionGate<C extends SessionConnection> {
   heard(connection: C): void {
     const { sessionId, timeoutMs } = connection;
     this.local?.touch(sessionId, timeoutMs);
-    this.upstream?.authority?.touch?.(sessionId, timeoutMs);
-    this.leases.markActive(connection);
+
+    if (this.upstream?.authority?.touch?.(sessionId, timeoutMs) === false) {
+      this.leases.sessionExpiring(connection);
+    } else {
+      this.leases.heard(connection);
+    }
   }
 
   /** Counts the client as active now, although nothing may have been read from it. */
@@ -183,16 +193,6 @@ export class SessionGate<C extends SessionConnection> {
     connection.lastActiveMs = this.#options.environment.monotonicMs();
     this.heard(connection);
   };
-
-  /**
-   * Output waits while the tree may show uncommitted txns, or while an owner's lease is old. It
-   * also waits while a session's expiry is on its way to the disk: an answer would promise the
-   * client another whole timeout.
-   */
-  readonly holdsOutput = (connection: C): boolean =>
-    this.#options.clients.holdsAllOutput() ||
-    this.upstream?.authority?.isExpiring?.(connection.sessionId) === true ||
-    this.leases.holdsOutput(connection, this.#options.environment.monotonicMs());
 
   // ---- what the ensemble says
 
@@ -255,9 +255,9 @@ export class SessionGate<C extends SessionConnection> {
     }
   }
 
-  /** The answer to `AuthorityLink.renew`. */
-  renewed(): void {
-    this.leases.send({ type: "REPORT_CONFIRMED" });
+  /** The answer to `AuthorityLink.renew`. `expiring` is null if the leader does not name them. */
+  renewed(expiring: readonly SessionId[] | null): void {
+    this.leases.send({ type: "REPORT_CONFIRMED", expiring });
   }
 
   // ---- internals
@@ -281,7 +281,7 @@ export class SessionGate<C extends SessionConnection> {
       return;
     }
 
-    this.local.create(connection, this.#role.serverId);
+    this.local.create(connection);
     this.revalidated(connection.sessionId, true);
   }
 
@@ -293,7 +293,7 @@ export class SessionGate<C extends SessionConnection> {
     this.#establish(connection);
   }
 
-  repeatRequest(connection: C, { newEpoch }: { readonly newEpoch: boolean }): void {
+  #repeatRequest(connection: C, { newEpoch }: { readonly newEpoch: boolean }): void {
     if (!connection.createsSession) {
       this.#revalidate(connection);
     } else if (newEpoch) {
@@ -325,8 +325,8 @@ export class SessionGate<C extends SessionConnection> {
    */
   #ask(connection: C): void {
     const { sessionId, timeoutMs } = connection;
-    const { authority, serverId } = this.#role;
-    const isLocal = this.local?.resume(connection, serverId) ?? false;
+    const { authority } = this.#role;
+    const isLocal = this.local?.resume(connection) ?? false;
 
     if (authority !== null) {
       this.revalidations.set(sessionId, (this.revalidations.get(sessionId) ?? 0) + 1);
@@ -347,35 +347,41 @@ export class SessionGate<C extends SessionConnection> {
 
   /**
    * The move is slow. A client that is not answered in time tries the next server, where its move
-   * would take as long again. So the leader is asked only whether the session is alive, which needs
-   * no disk.
+   * would take as long again. So the client is reported, because a confirmation needs no disk.
    */
-  #checkSession(connection: C): void {
+  #reportSlowMove(connection: C): void {
     if (!connection.awaitsSession) return;
 
-    this.upstream?.authority?.checkSession(connection, (isKnown) => {
-      const isAlive = isKnown || this.local?.has(connection.sessionId);
-      if (!isAlive || !connection.awaitsSession) return;
-
-      this.#options.clients.awaitMove(connection);
-      this.#establish(connection);
-    });
+    this.markActive(connection);
+    this.leases.reportActive();
   }
 
   /**
-   * In an ensemble, a resumed session gets no longer timeout than it was created with, because the
-   * next leader will know only that one.
+   * The leader has not named the session as expiring. Any earlier end of it is applied here by now,
+   * so it lives if this server knows it.
+   */
+  #answerBeforeMove(connection: C): void {
+    const { clients, database } = this.#options;
+    const { sessionId } = connection;
+    if (!database.sessions.has(sessionId) && !this.local?.has(sessionId)) return;
+
+    clients.awaitMove(connection);
+    this.#establish(connection);
+  }
+
+  /**
+   * A resumed session gets no longer timeout than its createSession names, or is about to name. The
+   * next leader, and a standalone server after its restart, will know only that one.
    */
   #limitTimeout(connection: C, sessionId: SessionId): void {
-    if (this.upstream?.mode === "standalone") return;
-
-    const createdWithMs = this.#options.database.sessions.get(sessionId);
-    connection.timeoutMs = Math.min(connection.timeoutMs, createdWithMs ?? connection.timeoutMs);
+    const limitMs =
+      this.#options.database.sessions.get(sessionId) ?? this.local?.timeoutOf(sessionId);
+    connection.timeoutMs = Math.min(connection.timeoutMs, limitMs ?? connection.timeoutMs);
   }
 
   /** Gives the client its session, and starts to serve it. */
   #establish(connection: C): void {
-    const { clients, timers, environment } = this.#options;
+    const { clients, timers } = this.#options;
 
     // This server may have learned of the session only since the request.
     this.#limitTimeout(connection, connection.sessionId);
@@ -385,11 +391,10 @@ export class SessionGate<C extends SessionConnection> {
 
     // The client could not ping while it waited, so its first lease may have run out. Counting the
     // client as active has the lease renewed.
-    const mustWait =
-      this.holdsOutput(connection) || !this.leases.isFresh(connection, environment.monotonicMs());
-    if (connection.lastActiveMs > connection.lease.fromMs || mustWait) this.markActive(connection);
+    const isReportDue = connection.lastActiveMs > connection.lease.fromMs;
+    if (isReportDue || !this.leases.isFresh(connection)) this.markActive(connection);
 
-    clients.read(connection);
+    if (connection.isServed) clients.read(connection);
   }
 
   /** The session was closed by its client, whose answer has been written, or has expired. */

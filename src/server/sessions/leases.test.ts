@@ -5,6 +5,7 @@ import {
   StandaloneServer,
 } from "../../../harness/in-memory/standalone-server.ts";
 import { create, exists, ping, remove, setData } from "../../../harness/wire/raw-requests.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
 import type { Effects } from "../../common/io/inputs-and-effects.ts";
 import { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
@@ -47,8 +48,9 @@ function follower(owns: "a lock" | "nothing" = "a lock", config: Partial<Serving
 
   const tick = (): void => server.turn(() => server.service.sessions.leases.tick());
 
-  const confirm = (): void => {
-    server.service.sessions.renewed();
+  /** `expiring`: the sessions that the leader names; null if it is one that names none. */
+  const confirm = (expiring: SessionId[] | null = []): void => {
+    server.service.sessions.renewed(expiring);
     server.endTurn();
   };
 
@@ -172,13 +174,48 @@ test("a confirmation that has waited while the server was frozen keeps the clien
 test.for([
   [5999, 1],
   [6000, 0],
-] as const)("an owner that was silent for %i ms gets %i answers", ([silentMs, answers]) => {
+] as const)("after %i ms of silence, Apache's confirmation yields %i answers", ([ms, answers]) => {
   const { server, client, confirm } = follower();
-  server.pass(silentMs);
+  server.pass(ms);
   client.ask(...exists("/"));
-  confirm();
+  confirm(null);
   expect(client.replies()).toHaveLength(answers);
   expect(client.closed).toBe(answers === 0);
+});
+
+test.for([true, false])("a confirmation that names the session (%s) ends its connection", (is) => {
+  const { server, client, confirm } = follower();
+  server.pass(3000);
+  client.ask(...exists("/"));
+  confirm(is ? [client.sessionId as SessionId] : []);
+  expect(client.replies()).toHaveLength(is ? 0 : 1);
+  expect(client.closed).toBe(is);
+});
+
+test("a response that takes longer than a lease does not wait for a ping", () => {
+  const { server, client, confirm, tick, wait } = follower();
+  server.immediate = false;
+  client.ask(...setData("/lock", "x"));
+  tick();
+  confirm();
+
+  wait(3000);
+  server.turn(() => server.commit());
+  expect(client.replies()).toEqual([]);
+
+  confirm();
+  expect(client.replies()).toHaveLength(1);
+});
+
+test("the connection of a silent owner is reset before its lease has run out", () => {
+  const { client, tick, wait } = follower();
+  wait(5249);
+  tick();
+  expect(client.closed).toBe(false);
+
+  wait(1);
+  tick();
+  expect(client.closed).toBe(true);
 });
 
 describe("a client without ephemeral nodes", () => {
@@ -196,7 +233,9 @@ describe("a client without ephemeral nodes", () => {
   test("reads on, and its lease begins anew when the leader is back", () => {
     const { client, confirm } = unconfirmed();
     confirm();
-    expect(client.ask(...create("/lock", EPHEMERAL))).toHaveLength(1);
+    client.ask(...create("/lock", EPHEMERAL));
+    confirm();
+    expect(client.replies()).toHaveLength(1);
     expect(client.closed).toBe(false);
   });
 
@@ -258,10 +297,15 @@ describe("a client without ephemeral nodes", () => {
     const moved = server.accept();
     moved.connect({ sessionId: client.sessionId, timeOut: 6000 });
     confirm();
-    wait(2000);
-    moved.replies();
+    wait(100);
+    confirm();
+    expect(moved.closed).toBe(false);
 
+    wait(2000);
     expect(moved.ask(...ping)).toEqual([]);
+    server.turn(() => server.service.sessions.leases.tick());
+    confirm();
+    expect(moved.replies()).toHaveLength(1);
   });
 
   test("counts as active when a slow handshake ends, because it could not ping meanwhile", () => {

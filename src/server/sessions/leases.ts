@@ -1,35 +1,30 @@
 /**
- * Renews the leases of a server's clients, by running the lease-renewal chart
- * (spec/serving/lease-renewal.machine.ts, docs/decisions/0009-clients-stay-when-a-leader-goes.md).
- *
- * A client believes in its session, and in its locks, for as long as its server answers it. But
- * only the leader expires sessions, and a server may be cut off from the leader. So a server
- * answers the *owner* of an ephemeral node only while it has a *lease*: the knowledge that the
- * session cannot expire for some time. Other clients have no lock to lose, and never wait.
- *
- * The server sends the leader a *report* of the clients that were active. The leader confirms the
- * report once a quorum has answered its ping, and the leases then count from each client's
- * activity. Without a confirmation, the server first holds an owner's output back, and later
- * disconnects the owner, so that it finds another server before its session expires.
+ * Runs the lease-renewal chart (spec/session/lease-renewal.machine.ts) for a server's gate: it
+ * reports active clients to the leader, extends their leases when the leader confirms a report,
+ * holds back the output of an owner whose lease is old, and sends clients away.
  */
 import {
-  ANSWER_UNTIL,
   CONFIRM_WITHIN,
   confirmLimitMs,
   type LeaseEffect,
   type LeaseEvent,
   type LeaseHot,
+  type LeaseQuestion,
   leaseRenewalMachine,
   ownersReportLimitMs,
   RENEW_FROM,
   REPORT_WITHIN,
+  type ResponseQuestion,
   SEND_AWAY_FROM,
-} from "../../../spec/serving/lease-renewal.machine.ts";
+} from "../../../spec/session/lease-renewal.machine.ts";
+import type { SessionId } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
+import { checkedGuard } from "../../common/charts/checked-guard.ts";
 import { compileTable, UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { HandlersOf } from "../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
+import { isProvedAlive } from "./apache-peers.ts";
 import type { GateOptions, SessionConnection } from "./gate-options.ts";
 import type { Upstream } from "./upstream.ts";
 
@@ -48,9 +43,30 @@ const SEND_AWAY_WARNINGS = {
 
 const table = compileTable(leaseRenewalMachine, { runsTimers: true });
 
-/** The chart's hot event: it is frequent and changes no state, so a handler is called directly. */
+const guardOf = <Question>(event: LeaseEvent["type"]): ((question: Question) => boolean) =>
+  checkedGuard(leaseRenewalMachine, null, event);
+const isFresh = guardOf<LeaseQuestion>("OUTPUT_READY");
+const clientWaitsSilently = guardOf<ResponseQuestion>("RESPONSE_HELD");
+const isRunningOut = guardOf<LeaseQuestion>("LEASE_INSPECTED");
+
+/** The chart's hot events. Each concerns one connection. */
 interface LeaseFunctions<C> {
   CLIENT_HEARD(connection: C): void;
+
+  /** Returns whether the output is released. */
+  OUTPUT_READY(connection: C): boolean;
+  RESPONSE_HELD(connection: C): void;
+  LEASE_INSPECTED(connection: C): void;
+  SESSION_EXPIRING(connection: C): void;
+}
+
+/** What the leases need from their gate. */
+interface LeaseOwner<C> {
+  /** Counts the client as active now. */
+  markActive(connection: C): void;
+
+  /** The client waits for its session, and the leader has not named that as expiring. */
+  confirmed(connection: C): void;
 }
 
 /** One object keeps the leases of all connections of a server. */
@@ -60,8 +76,10 @@ export class Leases<C extends SessionConnection> {
 
   readonly #options: GateOptions<C>;
 
-  /** The handler of CLIENT_HEARD in each state. */
-  readonly #onActivity: readonly (LeaseFunctions<C>["CLIENT_HEARD"] | undefined)[];
+  readonly #gate: LeaseOwner<C>;
+
+  /** The handlers of the hot events, by state. */
+  readonly #hot: readonly LeaseFunctions<C>[];
 
   /** This server's current role, through which it reaches the leader; null between two roles. */
   private upstream: Upstream | null = null;
@@ -87,17 +105,24 @@ export class Leases<C extends SessionConnection> {
   /** Whether output has been held back in this turn that must not wait for a later report. */
   private isReportUrgent = false;
 
-  constructor(options: GateOptions<C>) {
+  constructor(options: GateOptions<C>, gate: LeaseOwner<C>) {
     this.#options = options;
+    this.#gate = gate;
 
     const handlers: HandlersOf<LeaseHot, LeaseFunctions<C>> = {
       "lease.request": (connection) => this.#requestRenewal(connection),
-      // A standalone or read-only server needs no confirmation.
-      "lease.grant": (connection) => {
-        connection.lease.fromMs = connection.lastActiveMs;
+      "lease.grant": (connection) => this.#grant(connection),
+      "output.release": (connection) => this.isFresh(connection) || !this.#needsLease(connection),
+      "response.countAsActivity": (connection) => this.#countResponse(connection),
+      "owner.reset": (connection) => this.#resetIfRunningOut(connection),
+      "client.sendAway": (connection) => {
+        // A client that waits for its session is refused when the expiry is committed.
+        if (connection.isServed) options.clients.sendAway(connection, "expired");
       },
     };
-    this.#onActivity = table.functions<LeaseFunctions<C>, "CLIENT_HEARD">("CLIENT_HEARD", handlers);
+
+    // The root of the chart has all hot events, so every state handles them.
+    this.#hot = table.hot<LeaseFunctions<C>>(handlers) as readonly LeaseFunctions<C>[];
   }
 
   /** A role starts, or with null, ends. */
@@ -114,14 +139,18 @@ export class Leases<C extends SessionConnection> {
     }
 
     // The clients that the last leader has not confirmed are reported to the next one.
-    for (const connection of this.reported.splice(0)) this.markActive(connection);
-    this.active = this.active.filter(({ isServed }) => isServed);
+    for (const connection of this.reported.splice(0)) this.heard(connection);
+    this.active = this.active.filter(({ isServed, awaitsSession }) => isServed || awaitsSession);
     this.tick();
   }
 
   /** The client was active, at the time in its `lastActiveMs`. */
-  markActive(connection: C): void {
-    this.#onActivity[this.state]!(connection);
+  heard(connection: C): void {
+    this.#hot[this.state]!.CLIENT_HEARD(connection);
+  }
+
+  sessionExpiring(connection: C): void {
+    this.#hot[this.state]!.SESSION_EXPIRING(connection);
   }
 
   /**
@@ -133,7 +162,7 @@ export class Leases<C extends SessionConnection> {
     this.send({ type: "REPORT_DUE" });
     if (!this.awaitsConfirmation) return true;
 
-    return this.#options.environment.monotonicMs() < this.#leaderOverdueMs(timeoutMs);
+    return this.#nowMs < this.#leaderOverdueMs(timeoutMs);
   }
 
   /** When the leader has had enough time to confirm, for a session with this timeout. */
@@ -153,7 +182,7 @@ export class Leases<C extends SessionConnection> {
     return table.next(this.state, table.events.REPORT_CONFIRMED) !== UNEXPECTED;
   }
 
-  /** Called every half tick, to report the clients that were active. */
+  /** Called every half tick, to report active clients and to look at all leases. */
   tick(): void {
     // There is only one report at a time. While it is unconfirmed, the leader must still learn of
     // active clients, or it would expire their sessions.
@@ -162,9 +191,15 @@ export class Leases<C extends SessionConnection> {
         this.active.filter(({ lastActiveMs }) => lastActiveMs >= this.lastTickMs),
       );
     }
-    this.lastTickMs = this.#options.environment.monotonicMs();
-
+    this.lastTickMs = this.#nowMs;
     this.reportActive();
+    this.inspect();
+  }
+
+  /** Resets the connection of each owner whose lease is about to run out. */
+  inspect(): void {
+    const { LEASE_INSPECTED } = this.#hot[this.state]!;
+    for (const connection of this.#options.clients.all()) LEASE_INSPECTED(connection);
   }
 
   /** The timer LEASE_DEADLINE has fired. */
@@ -174,14 +209,20 @@ export class Leases<C extends SessionConnection> {
   }
 
   /** Whether the lease is young enough for the client to be answered. */
-  isFresh({ lease, timeoutMs }: C, nowMs: number): boolean {
-    return nowMs - lease.fromMs < timeoutMs * ANSWER_UNTIL;
+  isFresh({ lease, timeoutMs }: C): boolean {
+    return isFresh({ timeoutMs, leaseAgeMs: this.#nowMs - lease.fromMs });
   }
 
   /** Whether the client's output must wait for a new lease. */
-  holdsOutput(connection: C, nowMs: number): boolean {
+  holdsOutput(connection: C): boolean {
     const { lease } = connection;
-    lease.withholdsOutput = !this.isFresh(connection, nowMs) && this.#needsLease(connection);
+    const hot = this.#hot[this.state]!;
+
+    lease.withholdsOutput = !hot.OUTPUT_READY(connection);
+    if (lease.withholdsOutput && connection.hasUnsentReply) {
+      hot.RESPONSE_HELD(connection);
+      lease.withholdsOutput = !hot.OUTPUT_READY(connection);
+    }
     if (!lease.withholdsOutput) return false;
 
     // Only the answer to a ping can wait. But a report helps only a client that has been heard
@@ -221,11 +262,6 @@ export class Leases<C extends SessionConnection> {
     return awaitsMove || this.#options.database.ownsEphemerals(sessionId);
   }
 
-  /** A leader with a quorum has found the session alive, after it was asked at `askedMs`. */
-  regain(connection: C, askedMs: number): void {
-    connection.lease.fromMs = Math.max(connection.lease.fromMs, askedMs);
-  }
-
   /** Takes a step of the chart. An event that the current state does not handle is ignored. */
   send(event: LeaseEvent): void {
     const from = this.state;
@@ -246,25 +282,50 @@ export class Leases<C extends SessionConnection> {
       }
     }
 
-    for (const effect of table.effects(from, column)) {
-      this.#perform(effect, this.#options.environment.monotonicMs());
-    }
+    for (const effect of table.effects(from, column)) this.#perform(effect, event);
   }
 
-  #perform(effect: LeaseEffect, nowMs: number): void {
+  get #nowMs(): number {
+    return this.#options.environment.monotonicMs();
+  }
+
+  #perform(effect: LeaseEffect, event: LeaseEvent): void {
     switch (effect.type) {
       case "confirmationTimer.start":
-        this.waitBeganMs = nowMs;
+        this.waitBeganMs = this.#nowMs;
         return;
       case "report.send":
         return this.#sendReport();
       case "leases.extend":
-        return this.#extend(nowMs);
+        return this.#extend(event.type === "REPORT_CONFIRMED" ? event.expiring : null);
       case "clients.sendAway":
-        return this.#sendAway(nowMs);
+        return this.#sendAway(this.#nowMs);
       default:
         effect satisfies never;
     }
+  }
+
+  /** This server is its own authority, and has just found the session alive. */
+  #grant(connection: C): void {
+    connection.lease.fromMs = connection.lastActiveMs;
+    if (connection.awaitsSession) this.#gate.confirmed(connection);
+  }
+
+  #countResponse(connection: C): void {
+    const { timeoutMs, lastActiveMs, lastReplyMs } = connection;
+    const nowMs = this.#nowMs;
+    const times = { timeoutMs, silentMs: nowMs - lastActiveMs, responseAgeMs: nowMs - lastReplyMs };
+    if (clientWaitsSilently(times)) this.#gate.markActive(connection);
+  }
+
+  #resetIfRunningOut(connection: C): void {
+    const { clients, database } = this.#options;
+    const { timeoutMs, lease, sessionId } = connection;
+    if (!isRunningOut({ timeoutMs, leaseAgeMs: this.#nowMs - lease.fromMs })) return;
+
+    // A client that waits for its session has been sent nothing.
+    if (connection.awaitsSession || !database.ownsEphemerals(sessionId)) return;
+    clients.sendAway(connection, connection.lastActiveMs > lease.fromMs ? "unconfirmed" : "silent");
   }
 
   /** Lists the client for the next report, and makes sure that this report comes in time. */
@@ -275,7 +336,7 @@ export class Leases<C extends SessionConnection> {
     this.active.push(connection);
 
     // With the usual settings, the next half tick is early enough for a timeout of 12 s or more.
-    const { settings, timers, environment } = this.#options;
+    const { settings, timers } = this.#options;
     const limitMs = this.#needsLease(connection)
       ? ownersReportLimitMs(timeoutMs, settings.patienceMs)
       : timeoutMs * REPORT_WITHIN;
@@ -283,7 +344,7 @@ export class Leases<C extends SessionConnection> {
     if (dueMs >= Math.min(this.lastTickMs + settings.tickTimeMs / 2, this.earlyReportMs)) return;
 
     this.earlyReportMs = dueMs;
-    timers.set(EARLY_REPORT, Math.max(0, dueMs - environment.monotonicMs()), () => {
+    timers.set(EARLY_REPORT, Math.max(0, dueMs - this.#nowMs), () => {
       this.earlyReportMs = Number.POSITIVE_INFINITY;
       this.reportActive();
     });
@@ -303,34 +364,22 @@ export class Leases<C extends SessionConnection> {
     upstream.authority?.renew(this.reported);
   }
 
-  /** The leader has confirmed the report. */
-  #extend(nowMs: number): void {
+  /** The leader has confirmed the report. `expiring` is null if it does not name those sessions. */
+  #extend(expiring: readonly SessionId[] | null): void {
+    const nowMs = this.#nowMs;
     this.lastWaitMs = nowMs - this.waitBeganMs;
 
     for (const connection of this.reported.splice(0)) {
-      if (nowMs < connection.lease.fromMs + connection.timeoutMs) {
-        // The leader's timeout started later than the reported activity, so this is on the safe
-        // side.
+      if (expiring?.includes(connection.sessionId)) {
+        this.sessionExpiring(connection);
+      } else if (expiring !== null || isProvedAlive(connection, nowMs)) {
+        // The leader's timeout started later than the reported activity.
         connection.lease.fromMs = connection.lease.reportedMs;
-      } else {
-        this.#lapsed(connection, nowMs);
+        if (expiring !== null && connection.awaitsSession) this.#gate.confirmed(connection);
+      } else if (this.#needsLease(connection)) {
+        // The client finds out about its session when it reconnects.
+        this.#options.clients.sendAway(connection, "unconfirmed");
       }
-    }
-  }
-
-  /**
-   * The client's lease has run out, so its session may have expired before the report arrived. A
-   * confirmation does not tell.
-   */
-  #lapsed(connection: C, nowMs: number): void {
-    if (this.#needsLease(connection)) {
-      // The client finds out when it reconnects.
-      this.#options.clients.sendAway(connection, "unconfirmed");
-    } else if (connection.isServed) {
-      // The client stays, but without a new lease its first ephemeral node would disconnect it.
-      this.upstream?.authority?.checkSession(connection, (isAlive) => {
-        if (isAlive) this.regain(connection, nowMs);
-      });
     }
   }
 

@@ -8,6 +8,9 @@ import type { GateOptions } from "./gate-options.ts";
 import { SessionTracker } from "./session-tracker.ts";
 import { type ActiveSession, creationOf, type Upstream, type WriteRequest } from "./upstream.ts";
 
+/** A local session has only one server, whose id does not matter. */
+const HERE = 0 as ServerId;
+
 /** What a local session's end does to its client. */
 export interface LocalSessionEnds {
   /**
@@ -36,61 +39,52 @@ export class LocalSessions {
   /** The local sessions, and those whose upgrade is not committed yet. */
   private readonly tracker: SessionTracker;
 
-  /**
-   * Tracked sessions whose closeSession went to the leader. If the next role starts with a
-   * snapshot, nothing shows whether that txn was committed, so they count as closed then.
-   */
-  private readonly closing = new Set<SessionId>();
-
   constructor(options: LocalOptions, ends: LocalSessionEnds) {
     this.#options = options;
     this.#ends = ends;
-    this.tracker = new SessionTracker({ tickTimeMs: options.settings.tickTimeMs });
+    this.tracker = new SessionTracker({
+      tickTimeMs: options.settings.tickTimeMs,
+      perform: (_, id) => ends.expired(id),
+    });
   }
 
   get size(): number {
-    return this.tracker.size;
+    return this.tracker.sessions.size;
   }
 
   /** Whether the session is local. One that is being upgraded is not. */
-  has(sessionId: SessionId): boolean {
-    return this.tracker.isLocal(sessionId);
+  has(id: SessionId): boolean {
+    return this.tracker.sessions.get(id)?.stateName === "local.private";
   }
 
-  create({ sessionId, timeoutMs }: ActiveSession, owner: ServerId): void {
-    this.tracker.create(sessionId, timeoutMs, owner, this.#options.environment.monotonicMs());
-    this.tracker.keepLocal(sessionId);
+  timeoutOf(id: SessionId): number | undefined {
+    return this.tracker.sessions.get(id)?.timeoutMs;
+  }
+
+  create(session: ActiveSession): void {
+    this.tracker.add("KEPT_LOCAL", session, HERE, this.#nowMs);
   }
 
   /** The client has reconnected. Returns whether its session is local. */
-  resume({ sessionId, timeoutMs }: ActiveSession, owner: ServerId): boolean {
-    const nowMs = this.#options.environment.monotonicMs();
-    return this.has(sessionId) && this.tracker.revalidate(sessionId, timeoutMs, owner, nowMs);
+  resume(session: ActiveSession): boolean {
+    return this.tracker.resume(session, HERE, this.#nowMs);
   }
 
-  touch(sessionId: SessionId, timeoutMs: number): void {
-    this.tracker.touch(sessionId, timeoutMs, this.#options.environment.monotonicMs());
+  touch(id: SessionId, timeoutMs: number): void {
+    this.tracker.touch(id, timeoutMs, HERE, this.#nowMs);
   }
 
+  /** The last leader may or may not have committed an upgrade or a close. */
   roleStarted(): void {
     const { clients, database } = this.#options;
 
-    // The unanswered writes of a client that is still connected are submitted again. One of them
-    // may need an upgrade, so its session must still be known.
-    for (const id of this.closing) {
-      if (clients.bySession.has(id)) continue;
-
-      this.closing.delete(id);
-      this.tracker.forget(id);
-    }
-
-    // The last leader may or may not have committed an upgrade. If not, the session is local again.
-    for (const { id } of [...this.tracker.views()]) {
-      if (database.sessions.has(id)) {
-        this.tracker.forget(id);
-      } else if (!this.tracker.isLocal(id)) {
-        this.tracker.keepLocal(id);
-      }
+    for (const [id, session] of this.tracker.sessions) {
+      this.tracker.send(id, {
+        type: "ROLE_STARTED",
+        isInTree: database.sessions.has(id),
+        hasSentClose: session.hasSentClose,
+        isConnected: clients.bySession.has(id),
+      });
     }
   }
 
@@ -100,31 +94,33 @@ export class LocalSessions {
    */
   intercept(request: WriteRequest, upstream: Upstream): boolean {
     const { op, sessionId, owner } = request;
+    const session = this.tracker.sessions.get(sessionId);
+    if (session === undefined) return false;
 
-    if (this.has(sessionId)) {
+    if (op === OpCode.closeSession) {
       // Behind unanswered requests, a closeSession goes to the leader, whose txn keeps the order.
-      if (op === OpCode.closeSession && this.#ends.tryClose(sessionId)) {
-        this.closing.delete(sessionId);
-        this.tracker.forget(sessionId);
-        return true;
-      }
-
-      const mayUpgrade =
-        this.#options.settings.localSessionsUpgradingEnabled && upstream.mode !== "read-only";
-      if (mayUpgrade && createsEphemeral(request)) {
-        const timeoutMs = this.tracker.upgrade(sessionId);
-        upstream.submit(creationOf({ sessionId, timeoutMs }, owner));
-      }
+      const isAnswered = this.has(sessionId) && this.#ends.tryClose(sessionId);
+      if (isAnswered) this.tracker.send(sessionId, { type: "CLOSED_HERE" });
+      session.hasSentClose = true;
+      return isAnswered;
     }
 
-    if (op === OpCode.closeSession && this.tracker.has(sessionId)) this.closing.add(sessionId);
+    const mayUpgrade =
+      this.#options.settings.localSessionsUpgradingEnabled && upstream.mode !== "read-only";
+    if (
+      mayUpgrade &&
+      createsEphemeral(request) &&
+      this.tracker.send(sessionId, { type: "UPGRADED" })
+    ) {
+      upstream.submit(creationOf({ sessionId, timeoutMs: session.timeoutMs }, owner));
+    }
     return false;
   }
 
   /** A createSession or closeSession was applied, so the ensemble knows its session. */
-  applied({ sessionId }: Txn): void {
-    this.closing.delete(sessionId);
-    this.tracker.forget(sessionId);
+  applied({ sessionId, type }: Txn): void {
+    const isCreation = type === OpCode.createSession;
+    this.tracker.send(sessionId, { type: isCreation ? "SESSION_OPENED" : "SESSION_CLOSED" });
   }
 
   /**
@@ -133,15 +129,16 @@ export class LocalSessions {
    * new connection of a local session.
    */
   lostWritesOf(sessionIds: Iterable<SessionId>): void {
-    for (const id of sessionIds) this.tracker.forget(id);
+    for (const id of sessionIds) this.tracker.send(id, { type: "WRITE_LOST" });
   }
 
   /** Ends the local sessions whose deadlines have passed. `nowMs` is monotonic. */
   expire(nowMs: number): void {
-    for (const id of this.tracker.expire(nowMs)) {
-      this.tracker.forget(id);
-      this.#ends.expired(id);
-    }
+    while (this.tracker.mayHaveDue(nowMs)) this.tracker.expireNext(nowMs);
+  }
+
+  get #nowMs(): number {
+    return this.#options.environment.monotonicMs();
   }
 }
 

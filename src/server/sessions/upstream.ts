@@ -5,7 +5,7 @@
  * of `SessionGate`.
  */
 import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
-import type { Id, ServerId, SessionId } from "../../../spec/vocabulary.ts";
+import type { Id, ServerId, SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 
@@ -33,6 +33,9 @@ export interface WriteRequest {
    * SESSIONMOVED.
    */
   readonly owner: ServerId;
+
+  /** The last txn that a learner had applied when it sent the request. Apache's do not say. */
+  readonly appliedZxid?: Zxid | undefined;
 }
 
 /** A session whose client was recently active. */
@@ -75,6 +78,9 @@ export interface Upstream {
   /** Submits a sync. It is answered by `ClientService.synced`, in the order of the calls. */
   sync(request: WriteRequest): void;
 
+  /** For a learner: whether its leader or master has no use for the `ExpiryFloor`. */
+  readonly ignoresFloor?: boolean;
+
   /** null in read-only mode, in which nobody can be asked about sessions. */
   readonly authority: AuthorityLink | null;
 }
@@ -88,12 +94,6 @@ export interface AuthorityLink {
   revalidate(sessionId: SessionId, timeoutMs: number): void;
 
   /**
-   * Asks whether a leader with a quorum knows the session; the question counts as activity of the
-   * client. Unlike `revalidate`, this waits for no disk. `answer` may never be called.
-   */
-  checkSession(session: ActiveSession, answer: (isAlive: boolean) => void): void;
-
-  /**
    * Tells the leader of active clients that cannot wait for the next `renew`. There is no answer.
    */
   keepAlive(sessions: readonly ActiveSession[]): void;
@@ -101,20 +101,20 @@ export interface AuthorityLink {
   /**
    * Reports the sessions that were active since the last call, so that this server may go on
    * answering them. Answered by `SessionGate.renewed` once the leader has the report and has heard
-   * from a quorum since.
+   * from a quorum since. That takes no disk.
    */
   renew(sessions: readonly ActiveSession[]): void;
 
   // The remaining methods exist only if the authority is this server itself.
 
-  /** The client was active. Called at most once per chunk of received bytes. */
-  touch?(sessionId: SessionId, timeoutMs: number): void;
+  /**
+   * The client was active. Called at most once per chunk of received bytes. Returns false if its
+   * session has expired.
+   */
+  touch?(sessionId: SessionId, timeoutMs: number): boolean;
 
   /** Says where a client is, so that the log of its expiry can name the address. */
   connectedFrom?(sessionId: SessionId, remote: RemoteAddress): void;
-
-  /** Whether the session has expired, and its closeSession is not committed yet. */
-  isExpiring?(sessionId: SessionId): boolean;
 }
 
 const NO_BODY = Buffer.alloc(0);

@@ -36,7 +36,8 @@ export const PacketType = {
   PING: 5,
   /**
    * Asks whether a session is still valid, and answers. Data F→L: long sessionId, int timeout. Data
-   * L→F: long sessionId, bool valid.
+   * L→F: long sessionId, bool valid, and in a confirmation (session-packets.ts) the expired
+   * sessions.
    */
   REVALIDATE: 6,
   /** L→F: the answer to a client's `sync`. */
@@ -61,7 +62,9 @@ export const PacketType = {
   OBSERVERINFO: 16,
   /** L→F: the zxid names the new epoch. Data: int LEARNER_PROTOCOL_VERSION. */
   LEADERINFO: 17,
-  /** F→L: the learner accepts the new epoch. Data: int currentEpoch, or -1. */
+  /**
+   * F→L: the learner accepts the new epoch. Data: int currentEpoch, or -1; perhaps int floor in ms.
+   */
   ACKEPOCH: 18,
   /** L→O: the INFORM of a reconfig. Data: long designated leader, the encoded txn. */
   INFORMANDACTIVATE: 19,
@@ -100,9 +103,8 @@ export const RENEWAL_SESSION_ID = 0n as SessionId;
 export const ANY_ORDER_TIMEOUT = -1;
 
 /**
- * A REVALIDATE with this zxid instead of -1 only asks whether its session is alive, and does not
- * move the session to the learner. Such packets are answered in an order of their own. They are
- * sent only to a leader whose UPTODATE has named the ensemble's id, or has said that there is none.
+ * An earlier version of Zoetrope asks with this zxid instead of -1 whether a session lives. It
+ * needs no answer, but its question must not be taken for a move.
  */
 export const SESSION_CHECK_ZXID = 1;
 

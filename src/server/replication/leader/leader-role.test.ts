@@ -164,7 +164,7 @@ test.for([
       new TestRoleServices().services,
       stubPeerChart("leading.broadcast"),
     );
-    const primary = { submit: vi.fn(), submitAt: vi.fn() };
+    const primary = { submit: vi.fn() };
     role.primary = primary as unknown as Primary;
 
     const write = new JuteWriter();
@@ -176,7 +176,7 @@ test.for([
     const type = PacketType.REQUEST;
     role.request(follower, { type, zxid: zxid as Zxid, data: write.take(), authinfo: null });
 
-    expect(primary.submitAt).toHaveBeenCalledTimes(isJudged ? 1 : 0);
-    expect(primary.submit).toHaveBeenCalledTimes(isJudged ? 0 : 1);
+    expect(primary.submit).toHaveBeenCalledOnce();
+    expect(primary.submit.mock.calls[0]![0].appliedZxid).toBe(isJudged ? zxid : undefined);
   },
 );

@@ -355,6 +355,15 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     });
   }
 
+  get floorMs(): number | undefined {
+    return this.services.floor?.remainingMs(this.chart.context.newEpoch);
+  }
+
+  floorReported(remainingMs: number): void {
+    this.services.floor?.learnerSaid(this.chart.context.newEpoch, remainingMs);
+    this.primary?.authority.applyFloor();
+  }
+
   newLeaderAcked(handler: LearnerHandler): void {
     this.#sendToPeer({ type: "NEWLEADER_ACKED", from: handler.sid, voter: this.#isVoter(handler) });
   }
@@ -399,22 +408,15 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
       return;
     }
 
-    const request = {
+    primary.submit({
       sessionId,
       cxid,
       op,
       body: reader.rest(),
       authInfo: packet.authinfo ?? [],
       owner: handler.sid,
-    };
-
-    // A Zoetrope learner names the last txn that it has applied. That shows whether the session has
-    // moved to another connection since the request was sent.
-    if (packet.zxid >= 0) {
-      primary.submitAt(request, packet.zxid);
-    } else {
-      primary.submit(request);
-    }
+      appliedZxid: packet.zxid >= 0 ? packet.zxid : undefined,
+    });
   }
 
   /** A learner has answered a ping, or reports the sessions whose clients were active. */
@@ -434,31 +436,25 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     }
   }
 
-  /** A learner asks about a session. Zoetrope's learners use this packet for three questions. */
+  /** A client resumes its session at a learner, or the learner has its reports confirmed. */
   revalidate(handler: LearnerHandler, { zxid, data }: QuorumPacket): void {
-    const primary = this.serving;
-    if (data === null) return;
+    const { authority } = this.serving;
+    if (data === null || zxid === SESSION_CHECK_ZXID) return;
 
     const reader = new JuteReader(data);
     const sessionId = reader.int64() as SessionId;
     const timeoutMs = reader.int();
-    const answer = (valid: boolean): void => handler.revalidated(zxid, sessionId, valid);
 
-    const isSessionCheck = zxid === SESSION_CHECK_ZXID;
     const isRenewal = sessionId === RENEWAL_SESSION_ID;
-    if (!isSessionCheck && !isRenewal) this.services.counters.revalidationsAsked++;
-
-    if (isSessionCheck) {
-      // Does the session live? Nothing changes, so the answer waits for no disk.
-      primary.authority.checkSession({ sessionId, timeoutMs }, answer, handler.sid);
-    } else if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
-      // Does a leader with a quorum have the learner's reports of active sessions? Any answer means
-      // yes, and renews the leases of these sessions.
-      primary.afterQuorum(() => answer(false));
-    } else {
-      // May a client resume its session at this learner? This is Apache's only use of the packet.
-      primary.authority.move({ sessionId, timeoutMs }, handler.sid, answer);
+    if (isRenewal && timeoutMs === ANY_ORDER_TIMEOUT) {
+      authority.confirm((expiring) => handler.revalidated({ sessionId, valid: false, expiring }));
+      return;
     }
+
+    if (!isRenewal) this.services.counters.revalidationsAsked++;
+    authority.move({ sessionId, timeoutMs }, handler.sid, (valid) =>
+      handler.revalidated({ sessionId, valid, expiring: null }),
+    );
   }
 
   /** Creates the broadcast and its primary, which do not serve clients yet. */

@@ -25,14 +25,12 @@ import {
   makeZxid,
   NO_ZXID,
   type ServerId,
-  type SessionId,
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { unreachable } from "../../../common/assert.ts";
 import type { RunningChart } from "../../../common/charts/chart-runners.ts";
 import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
-import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { lineageIn } from "../../../common/protocol/lineage-text.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
@@ -43,6 +41,11 @@ import {
   type QuorumPacket,
   RECORDS_MOVES,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import {
+  encodeRevalidation,
+  floorLine,
+  type Revalidation,
+} from "../../../common/protocol/quorum/session-packets.ts";
 import { secretIn, secretLine } from "../../../common/protocol/quorum/session-secret.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../links/packet-link.ts";
@@ -89,6 +92,10 @@ export interface LearnerHandlerOwner {
 
   /** The learner has stored the leader's history. */
   newLeaderAcked(handler: LearnerHandler): void;
+
+  /** Only a leader has these two: its floor for the timeouts of sessions, and a learner's. */
+  readonly floorMs?: number | undefined;
+  floorReported?(remainingMs: number): void;
 
   /** The learner has been sent UPTODATE. */
   served?(handler: LearnerHandler): void;
@@ -194,12 +201,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.link.send(type, zxid, data);
   }
 
-  /** Answers the REVALIDATE with this zxid, unless the learner has left. */
-  revalidated(zxid: Zxid, sessionId: SessionId, valid: boolean): void {
-    const writer = new JuteWriter(16);
-    writer.int64(sessionId);
-    writer.bool(valid);
-    if (!this.chart.done) this.send(PacketType.REVALIDATE, zxid, writer.take());
+  /** Answers a REVALIDATE, unless the learner has left. */
+  revalidated(answer: Revalidation): void {
+    if (!this.chart.done) this.send(PacketType.REVALIDATE, NO_ZXID, encodeRevalidation(answer));
   }
 
   /** Whether the session secret has changed since this learner was last sent it. */
@@ -406,7 +410,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   }
 
   #epochAcked({ zxid: lastZxid, data }: QuorumPacket): void {
-    const currentEpoch = data === null ? -1 : new JuteReader(data).int();
+    const reader = data === null ? null : new JuteReader(data);
+    const currentEpoch = reader?.int() ?? -1;
 
     // A leader gives up if a follower has a more recent history, so an impossible one must not get
     // that far.
@@ -417,6 +422,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       return;
     }
 
+    if (epoch !== null && reader !== null && reader.remaining > 0) {
+      this.#leader.floorReported?.(reader.int());
+    }
     this.chart.send({ type: "ACKEPOCH", currentEpoch, lastZxid });
   }
 
@@ -442,6 +450,12 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
     this.secret = this.#services.secret!.stored;
     return secretLine(this.secret);
+  }
+
+  /** The line with the leader's floor, unless the learner is Apache's. */
+  #newsOfFloor(): string {
+    const { floorMs } = this.#leader;
+    return floorMs === undefined || this.identity === undefined ? "" : floorLine(floorMs);
   }
 
   /** Appends the id of the ensemble to the data of a packet, unless the learner is Apache's. */
@@ -503,7 +517,8 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       case "NEWLEADER": {
         // NEWLEADER ends the history. So it goes before the proposals and commits that were held
         // back during a snapshot.
-        const config = this.#withIdentity(Buffer.from(leader.configText + this.#newsOfSecret()));
+        const text = leader.configText + this.#newsOfSecret() + this.#newsOfFloor();
+        const config = this.#withIdentity(Buffer.from(text));
         this.link.sendBulk(PacketType.NEWLEADER, makeZxid(effect.epoch, 0), config);
         this.link.release();
         return;

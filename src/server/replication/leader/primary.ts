@@ -156,16 +156,13 @@ export class Primary implements Upstream, Proposer {
     }
   }
 
-  submitFirst(requests: readonly WriteRequest[]): void {
-    const waiting = this.#held;
-    this.#held = [];
-    for (const request of requests) this.submit(request);
-    this.#held = this.#held.concat(waiting);
-  }
-
   /** Whether a new request must wait. It must not overtake those that are waiting. */
   #mustHold(): boolean {
-    return this.#isBlocked || this.#held.length > 0 || this.#options.slice.isOver();
+    return this.#held.length > 0 || !this.hasRoom;
+  }
+
+  get hasRoom(): boolean {
+    return !this.#isBlocked && !this.#options.slice.isOver();
   }
 
   /**
@@ -176,19 +173,22 @@ export class Primary implements Upstream, Proposer {
     return this.#isPaused || this.broadcast.outstandingBytes >= this.#options.writeBudgetBytes;
   }
 
-  /** Called at the end of each turn: goes on with the requests that had to wait. */
+  /** Called at the end of each turn: expires sessions, and goes on with the requests that wait. */
   continueRequests(): void {
+    this.authority.expireDue();
+
     // A held request may cause new ones, which join the end of the list.
     let count = 0;
-    while (count < this.#held.length && !this.#isBlocked && !this.#options.slice.isOver()) {
+    while (count < this.#held.length && this.hasRoom) {
       (this.#held[count++] as () => void)();
     }
     if (count > 0) this.#held = this.#held.slice(count);
   }
 
-  /** Whether commits or requests wait for nothing but the next turn. */
+  /** Whether commits, requests or expiries wait for nothing but the next turn. */
   get hasWorkLeft(): boolean {
-    return this.broadcast.isBehind || (this.#held.length > 0 && !this.#isBlocked);
+    const hasTxnsLeft = this.#held.length > 0 || this.authority.mayHaveDue;
+    return this.broadcast.isBehind || (hasTxnsLeft && !this.#isBlocked);
   }
 
   propose(request: WriteRequest): Zxid | null {
@@ -237,24 +237,6 @@ export class Primary implements Upstream, Proposer {
     const { environment, self } = this.#options;
     const sessionId = BigInt(Math.ceil(environment.random() * 2 ** 52)) as SessionId;
     return ownRequest(self, sessionId, OpCode.error, { cxid: START_CXID });
-  }
-
-  /**
-   * Submits a learner's request, which fails if its session has moved since it was sent.
-   * @param applied the last txn that the learner had applied when it sent the request
-   */
-  submitAt(request: WriteRequest, applied: Zxid): void {
-    if (this.#mustHold()) {
-      this.#held.push(this.#proposeAt.bind(this, copyOf(request), applied));
-    } else {
-      this.#proposeAt(request, applied);
-    }
-  }
-
-  /** The owner is determined only now, because a move may have waited before this request. */
-  #proposeAt(request: WriteRequest, applied: Zxid): void {
-    const owner = this.authority.tracker.ownerAt(request.sessionId, request.owner, applied);
-    this.propose({ ...request, owner });
   }
 
   /** Lets requests wait from now on, for a transfer of the leadership. */
@@ -329,7 +311,7 @@ export class Primary implements Upstream, Proposer {
     return this.readIndex.watchPings();
   }
 
-  /** Called every half tick: continues the removal of containers, and expires sessions. */
+  /** Called every half tick: continues the removal of containers, and checks the sessions. */
   tick(): void {
     this.#removeContainers();
     this.authority.tick();

@@ -18,7 +18,6 @@ import {
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
-import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
@@ -27,8 +26,8 @@ import {
   PacketType,
   type QuorumPacket,
   RENEWAL_SESSION_ID,
-  SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { decodeRevalidation } from "../../../common/protocol/quorum/session-packets.ts";
 import { secretIn } from "../../../common/protocol/quorum/session-secret.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
@@ -84,9 +83,6 @@ export class LearnerRole implements Upstream, AuthorityLink {
   /** The configuration in the leader's NEWLEADER. */
   #configurationOfEpoch = "";
 
-  /** The callbacks of the `checkSession` calls that the leader has not answered, in order. */
-  readonly #sessionChecks: ((isAlive: boolean) => void)[] = [];
-
   constructor(link: PacketLink, services: RoleServices, chart: PeerChart) {
     this.#services = services;
     this.#chart = chart;
@@ -112,6 +108,10 @@ export class LearnerRole implements Upstream, AuthorityLink {
     // The chart leaves such a leader, and the next election would find the same one at once.
     if (event.type === "LEADERINFO" && event.epoch < acceptedEpoch && leader !== null) {
       history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
+    }
+
+    if (event.type === "NEWLEADER") {
+      this.#services.floor?.leaderSaid(event.epoch, this.connection.floorMs ?? 0);
     }
 
     if (history !== null && (event.type === "TRUNC" || event.type === "SNAP")) {
@@ -302,17 +302,6 @@ export class LearnerRole implements Upstream, AuthorityLink {
     return this;
   }
 
-  /** Asks the leader whether a session lives. Apache's leader cannot be asked, and none answers. */
-  checkSession({ sessionId, timeoutMs }: ActiveSession, answer: (isAlive: boolean) => void): void {
-    if (!this.connection.checksSessions) return;
-    this.#sessionChecks.push(answer);
-
-    const writer = this.#writer;
-    writer.int64(sessionId);
-    writer.int(timeoutMs);
-    this.connection.link.send(PacketType.REVALIDATE, SESSION_CHECK_ZXID, writer.take());
-  }
-
   /** Tells the leader, which alone expires sessions, that these clients were active. */
   keepAlive(sessions: readonly ActiveSession[]): void {
     const writer = this.#writer;
@@ -326,6 +315,10 @@ export class LearnerRole implements Upstream, AuthorityLink {
   /** Whether the leader asks a quorum before it answers a sync or a renewal. Apache's does not. */
   get asksQuorum(): boolean {
     return this.connection.recordsMoves;
+  }
+
+  get ignoresFloor(): boolean {
+    return this.connection.floorMs === null;
   }
 
   get leaderHeardMs(): number {
@@ -403,25 +396,16 @@ export class LearnerRole implements Upstream, AuthorityLink {
     if (!wasForObserver) this.#services.clients.synced();
   }
 
-  /** The leader has answered `checkSession`, `revalidate` or `renew`, or an observer's question. */
+  /** The leader has answered `revalidate` or `renew`, or an observer's question. */
   revalidated(packet: QuorumPacket): void {
     if (packet.data === null) return;
 
-    const reader = new JuteReader(packet.data);
-    const sessionId = reader.int64() as SessionId;
-    const valid = reader.bool();
-
-    if (packet.zxid === SESSION_CHECK_ZXID) {
-      const answer = this.#sessionChecks.shift();
-      answer?.(valid);
-      return;
-    }
-
+    const { sessionId, valid, expiring } = decodeRevalidation(packet.data);
     const wasForObserver = this.observers?.revalidated(packet, sessionId, valid) === true;
     if (wasForObserver) return;
 
     if (sessionId === RENEWAL_SESSION_ID) {
-      this.#services.clients.renewed();
+      this.#services.clients.renewed(expiring);
     } else {
       this.#services.clients.revalidated(sessionId, valid);
     }

@@ -36,6 +36,7 @@ import {
   RECORDS_MOVES,
   SNAP_SIGNATURE,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
+import { floorIn, withoutFloor } from "../../../common/protocol/quorum/session-packets.ts";
 import {
   secretIn,
   secretLine,
@@ -128,8 +129,8 @@ export class LeaderConnection {
   /** Whether the leader understands the ops that ClickHouse Keeper adds to a multi. */
   preparesKeeperWrites = false;
 
-  /** Whether the leader answers a REVALIDATE that only asks whether a session lives. */
-  checksSessions = false;
+  /** The leader's floor for the timeouts of sessions, as sent in NEWLEADER; null if it has none. */
+  floorMs: number | null = null;
 
   /** The id of the ensemble, as proposed in NEWLEADER and then decided in UPTODATE. */
   identity: Identity | null = null;
@@ -260,11 +261,13 @@ export class LeaderConnection {
   /**
    * Promises to follow no leader of an earlier epoch, and tells how far this server's history goes.
    * @param currentEpoch -1 if this server had accepted the leader's epoch before
+   * @param floorMs how long the leader must wait before the timeouts of sessions begin
    */
-  ackEpoch(currentEpoch: number, lastZxid: Zxid): void {
-    const data = Buffer.alloc(4);
-    data.writeInt32BE(currentEpoch);
-    this.link.send(PacketType.ACKEPOCH, lastZxid, data);
+  ackEpoch(currentEpoch: number, lastZxid: Zxid, floorMs = 0): void {
+    const writer = new JuteWriter(8);
+    writer.int(currentEpoch);
+    if (floorMs > 0) writer.int(floorMs);
+    this.link.send(PacketType.ACKEPOCH, lastZxid, writer.take());
   }
 
   /** Acknowledges a proposal that is durable, or NEWLEADER with the first zxid of its epoch. */
@@ -324,7 +327,8 @@ export class LeaderConnection {
         const text = String(data);
         this.identity = identityIn(text) ?? null;
         this.secret = secretIn(text) ?? null;
-        if (data !== null) this.#options.leadersConfiguration(withoutSecret(text));
+        this.floorMs = floorIn(text);
+        if (data !== null) this.#options.leadersConfiguration(withoutFloor(withoutSecret(text)));
         this.#options.event({ type: "NEWLEADER", epoch: epochOf(zxid) });
         return;
       }
@@ -334,7 +338,6 @@ export class LeaderConnection {
         const identity = identityIn(String(data));
         this.recordsMoves = data?.indexOf(RECORDS_MOVES) === 0;
         this.preparesKeeperWrites = data?.includes(PREPARES_KEEPER_WRITES) ?? false;
-        this.checksSessions = identity !== undefined;
         this.identity = identity ?? null;
         this.#options.event({ type: "UPTODATE" });
         return;

@@ -16,14 +16,14 @@ import {
   SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
-import type { AuthorityLink } from "../../sessions/upstream.ts";
+import { LateWrites } from "../../sessions/apache-peers.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
 import { LearnerMaster } from "../leader/learner-master.ts";
 import type { LeaderConnection } from "../links/leader-connection.ts";
 import type { PeerFunctions } from "../services/peer-chart.ts";
 
 /** The follower that serves the observers. */
-interface Follower extends Pick<AuthorityLink, "checkSession"> {
+interface Follower {
   readonly connection: LeaderConnection;
 
   /** The leader's configuration. */
@@ -33,21 +33,11 @@ interface Follower extends Pick<AuthorityLink, "checkSession"> {
   reportSessions(sessions: Buffer | null): void;
 }
 
-/** Where a client has last asked to resume its session. */
-interface Resumption {
-  /** The observer; null: this server. */
-  readonly at: LearnerHandler | null;
-
-  /** Whether a write of the session has been dropped, because it came from another server. */
-  hasDroppedWrite: boolean;
-}
-
 /** A forwarded request begins with its session id, its request number and its type. */
 const REQUEST_TYPE_OFFSET = 12;
 const REQUEST_HEAD_BYTES = 16;
 
 /** Id and timeout of a session, in PING and REVALIDATE. */
-const SESSION_TIMEOUT_OFFSET = 8;
 const SESSION_BYTES = 12;
 
 export class ObserverMaster extends LearnerMaster {
@@ -65,12 +55,8 @@ export class ObserverMaster extends LearnerMaster {
   /** Who has asked the leader about each session, in order; null: this server. */
   readonly #revalidating = new Map<SessionId, (LearnerHandler | null)[]>();
 
-  /**
-   * To the leader, this server and its observers are all this server. So it cannot refuse a late
-   * write from a connection that the client has left, unless the write names a zxid. If the leader
-   * or the observer is Apache's, writes name none, and the late ones are dropped here.
-   */
-  readonly #resumptions = new Map<SessionId, Resumption>();
+  /** null stands for this server. */
+  readonly #lateWrites = new LateWrites<LearnerHandler | null>();
 
   /** The functions for the packets of observers. */
   readonly hot: HotFunctions<PeerFunctions<LearnerHandler>> = {
@@ -151,7 +137,7 @@ export class ObserverMaster extends LearnerMaster {
   /** This server has applied the txn: passes it on to the observers. */
   committed(zxid: Zxid, entry: Buffer): void {
     const type = typeOfEntry(entry);
-    if (type === OpCode.closeSession) this.#resumptions.delete(sessionOfEntry(entry));
+    if (type === OpCode.closeSession) this.#lateWrites.closed(sessionOfEntry(entry));
 
     if (type === OpCode.reconfig) {
       this.#sendReconfig(zxid, entry);
@@ -185,10 +171,7 @@ export class ObserverMaster extends LearnerMaster {
    * @returns whether an observer had asked; if not, the answer is for this server's own client
    */
   revalidated({ zxid, data }: QuorumPacket, sessionId: SessionId, valid: boolean): boolean {
-    // A local session is refused, but goes on at its own server. If one of its writes was dropped
-    // meanwhile, the later ones must be dropped too, or they would take effect without it.
-    const hasDroppedWrite = this.#resumptions.get(sessionId)?.hasDroppedWrite;
-    if (!valid && !hasDroppedWrite) this.#resumptions.delete(sessionId);
+    if (!valid) this.#lateWrites.refused(sessionId);
 
     const askers = this.#revalidating.get(sessionId) ?? [];
     const handler = askers.shift() ?? null;
@@ -207,8 +190,7 @@ export class ObserverMaster extends LearnerMaster {
 
   /** A client resumes its session at an observer, or at this server. */
   sessionResumed(sessionId: SessionId, at: LearnerHandler | null = null): void {
-    const hasDroppedWrite = this.#resumptions.get(sessionId)?.hasDroppedWrite ?? false;
-    this.#resumptions.set(sessionId, { at, hasDroppedWrite });
+    this.#lateWrites.resumed(sessionId, at);
 
     const askers = this.#revalidating.get(sessionId);
     if (askers === undefined) {
@@ -226,13 +208,7 @@ export class ObserverMaster extends LearnerMaster {
    */
   dropsWrite(sessionId: SessionId, from: LearnerHandler | null, applied: number): boolean {
     // From the zxid, the leader sees by itself whether the write is outdated.
-    if (applied >= 0) return false;
-
-    const resumption = this.#resumptions.get(sessionId);
-    if (resumption === undefined || resumption.at === from) return false;
-
-    resumption.hasDroppedWrite = true;
-    return true;
+    return applied < 0 && this.#lateWrites.drops(sessionId, from);
   }
 
   // The leader would disconnect this server for an invalid packet. So each packet of an observer is
@@ -272,18 +248,9 @@ export class ObserverMaster extends LearnerMaster {
       );
       return;
     }
-    const sessionId = data.readBigInt64BE() as SessionId;
+    if (zxid === SESSION_CHECK_ZXID) return;
 
-    // A check moves no session. Checks are answered in their own order, which the follower keeps.
-    if (zxid === SESSION_CHECK_ZXID) {
-      const session = { sessionId, timeoutMs: data.readInt32BE(SESSION_TIMEOUT_OFFSET) };
-      this.#follower.checkSession(session, (isAlive) =>
-        handler.revalidated(zxid, sessionId, isAlive),
-      );
-      return;
-    }
-
-    this.sessionResumed(sessionId, handler);
+    this.sessionResumed(data.readBigInt64BE() as SessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);
   }
 }

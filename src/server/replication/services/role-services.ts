@@ -28,6 +28,7 @@ import type { TxnLog } from "../../persistence/log/txn-log.ts";
 import type { Snapshots } from "../../persistence/snapshot/snapshots.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
+import type { ExpiryFloor } from "../../sessions/floor.ts";
 import type { Upstream } from "../../sessions/upstream.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { RoleState } from "../replica/replica.ts";
@@ -63,6 +64,9 @@ export interface RoleServices {
 
   /** null: the server compares histories by their zxids alone, as Apache's does. */
   readonly history: RoleHistory | null;
+
+  /** null: the server behaves like one of Apache's, whose failover is too slow to need a floor. */
+  readonly floor: ExpiryFloor | null;
 
   readonly log: RoleLog;
   readonly storage: RoleStorage;
@@ -291,8 +295,8 @@ export interface RoleClients {
   /** The leader has answered whether a client may resume this session. */
   revalidated(sessionId: SessionId, valid: boolean): void;
 
-  /** The leader has confirmed the oldest report of active sessions. */
-  renewed(): void;
+  /** The leader has confirmed the oldest report of active sessions, and may name expired ones. */
+  renewed(expiring: readonly SessionId[] | null): void;
 }
 
 /** This server's part in elections. */

@@ -22,7 +22,7 @@ import { ConnectionCounters } from "../../../common/telemetry/counters.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { SessionConnection } from "../../sessions/gate-options.ts";
 import { Lease } from "../../sessions/lease.ts";
-import type { WriteAccess } from "../../sessions/write-access.ts";
+import { accessTable } from "../../sessions/write-access.ts";
 import { Account } from "./account.ts";
 import { awaitsSession, connectionTable, isPaused, isServed } from "./connection-table.ts";
 import { Handshake } from "./handshake.ts";
@@ -93,7 +93,7 @@ export class ClientConnection implements SessionConnection {
 
   // These fields belong to `SessionGate`.
   createsSession = false;
-  writeAccess: WriteAccess = "granted";
+  writeAccess = accessTable.initial;
   appliedMoves = 0;
 
   /** The session and its negotiated timeout; 0 until the client has asked for a session. */
@@ -119,6 +119,7 @@ export class ClientConnection implements SessionConnection {
    */
   lastReplyMs = 0;
   lastReplyOp = 0;
+  hasUnsentReply = false;
 
   /** How long the client was silent before its latest requests. A stopping server plans by it. */
   previousSilenceMs = 0;
@@ -280,16 +281,9 @@ export class ClientConnection implements SessionConnection {
       this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
   }
 
-  /**
-   * All complete requests have been read. Unless a part of another request has arrived, whatever
-   * follows was not sent together with the ConnectRequest, and shows that the client still uses
-   * this connection.
-   */
-  inputExhausted(): void {
-    if (this.writeAccess !== "unproven") return;
-
-    const hasPartialRequest = this.decoder.pendingBytes > 0 || this.decoder.awaitedFrameBytes > 0;
-    if (!hasPartialRequest) this.writeAccess = "granted";
+  /** Whether a part of a request has arrived, and its rest has not. */
+  get hasPartialRequest(): boolean {
+    return this.decoder.pendingBytes > 0 || this.decoder.awaitedFrameBytes > 0;
   }
 
   /** Passes all output to the socket, and returns the writer to the outbox. */
@@ -424,6 +418,7 @@ export class ClientConnection implements SessionConnection {
   #releaseWriter(writer: JuteWriter): void {
     this.#outbox.giveBack(writer);
     this.#writer = null;
+    this.hasUnsentReply = false;
 
     if (this.#chunks !== null) {
       this.#chunks = null;

@@ -212,6 +212,15 @@ export class Connections {
     connection.output();
   }
 
+  /** Closes the connection, and has the kernel discard the output that it has not sent yet. */
+  reset(connection: ClientConnection, reason: EndReason): void {
+    if (isClosed[connection.state]) {
+      this.#effects.push({ type: "socket.destroy", socket: connection.socket });
+    } else {
+      this.step(connection, "LEASE_ENDED", reason);
+    }
+  }
+
   /** Logs a warning about a client. `bytes`: its size, if it has reached a limit. */
   warn({ remote, socket, sessionId }: ClientConnection, message: string, bytes?: number): void {
     this.#logger({

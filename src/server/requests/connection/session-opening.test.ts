@@ -89,14 +89,23 @@ test("a client reconnects to its session with the same password and a newly nego
   const { zxid } = server;
 
   first.hangUp();
-  const again = server.accept().connect({ sessionId: first.sessionId, timeOut: 20_000 });
+  const again = server.accept().connect({ sessionId: first.sessionId, timeOut: 8000 });
   expect(again).toMatchObject({
     sessionId: first.sessionId,
-    timeOut: 20_000,
+    timeOut: 8000,
     passwd: sessionPassword(first.sessionId),
   });
   expect(server.zxid).toBe(zxid);
   expect(server.database.tree.get("/e")).toBeDefined();
+});
+
+test("a standalone server grants no longer timeout than it would know after a restart", () => {
+  const server = new StandaloneServer();
+  const first = server.connect(4000);
+  first.hangUp();
+
+  const again = server.accept().connect({ sessionId: first.sessionId, timeOut: 20_000 });
+  expect(again).toMatchObject({ sessionId: first.sessionId, timeOut: 4000 });
 });
 
 test("a session has one connection: the older one is closed when the client reconnects", () => {
@@ -154,7 +163,12 @@ test("while servers are restarted with a secret, no client is told that its sess
   const { sessionId: older } = without!.connect();
   const { sessionId: newer, passwd } = within!.accept().connect()!;
 
-  within!.tracker.create(older, 10_000, within!.serverId, within!.time.ms);
+  within!.tracker.add(
+    "CREATE_PROPOSED",
+    { sessionId: older, timeoutMs: 10_000 },
+    within!.serverId,
+    within!.time.ms,
+  );
   without!.apply({ ...decodeTxn(within!.entries[0]!), zxid: 2 as Zxid });
 
   expect(within!.accept().connect({ sessionId: older })?.sessionId).toBe(older);

@@ -88,14 +88,12 @@ export class SessionOpening {
   }
 
   /** A role starts, and the ConnectRequests that have waited for one are read. */
-  open(upstream: Upstream, newEpoch: boolean): void {
+  open(upstream: Upstream): void {
     this.#upstream = upstream;
     this.#sessionIds ??= new SessionIds(upstream.serverId, this.#options.environment);
 
     for (const connection of this.#connections.all.values()) {
-      if (connection.isOpening) {
-        this.#gate.repeatRequest(connection, { newEpoch });
-      } else if (awaitsFirstFrame[connection.state] && connection.handshake.sendsFrames) {
+      if (awaitsFirstFrame[connection.state] && connection.handshake.sendsFrames) {
         this.takeFirstFrame(connection);
       }
     }

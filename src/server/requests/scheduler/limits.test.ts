@@ -214,7 +214,7 @@ test("the connection of a vanished client is closed, though its session may cont
   const server = new StandaloneServer();
   const gone = server.connect(4000);
   gone.one(...op.getData("/", true));
-  const touch = (): unknown => server.tracker.touch(gone.sessionId, 4000, server.time.ms);
+  const touch = (): unknown => server.touch(gone.sessionId, 4000);
 
   for (let seconds = 0; seconds < 9; seconds++) {
     expect(touch()).toBe(true);

@@ -56,6 +56,9 @@ export interface Executor {
   /** Handles the next request, whose header and record are `bytes[start, end)`. */
   received(connection: ClientConnection, bytes: Buffer, start: number, end: number): void;
 
+  /** All complete requests of the connection have been read. */
+  inputExhausted(connection: ClientConnection): void;
+
   /** Whether this request must wait for earlier ones of its client. */
   mustWait(connection: ClientConnection, request: PendingRequest): boolean;
 
@@ -209,8 +212,9 @@ export class Scheduler {
         break;
       }
 
+      // The client is sent away if its session has just expired.
       markActive(connection);
-      this.#resume(connection, nowMs + shareMs);
+      if (isPaused[connection.state]) this.#resume(connection, nowMs + shareMs);
     }
 
     // Connections that were resumed and paused again go to the end of the line.
@@ -358,7 +362,7 @@ export class Scheduler {
     }
 
     if (!isComplete) {
-      connection.inputExhausted();
+      this.#executor.inputExhausted(connection);
       if (!limits.beginUpload(connection)) this.#pause(connection);
       return false;
     }

@@ -336,7 +336,11 @@ test("only the owner of a session can write for it, or close it", () => {
 
 test("a client whose session has moved on loses its connection, and never sees SESSIONMOVED", () => {
   const { server, client } = stage();
-  server.tracker.revalidate(client.sessionId, 4000, 9 as ServerId, server.time.ms);
+  server.tracker.resume(
+    { sessionId: client.sessionId, timeoutMs: 4000 },
+    9 as ServerId,
+    server.time.ms,
+  );
 
   client.ask(...op.create("/x"));
   server.endTurn();

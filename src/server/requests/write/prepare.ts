@@ -250,7 +250,8 @@ export class Prepare {
     switch (request.op) {
       case OpCode.createSession: {
         const { timeOut } = CreateSessionRequest.read(this.#reader);
-        this.#tracker.create(sessionId, timeOut, owner, this.#environment.monotonicMs());
+        const session = { sessionId, timeoutMs: timeOut };
+        this.#tracker.add("CREATE_PROPOSED", session, owner, this.#environment.monotonicMs());
         return { type: OpCode.createSession, timeOut };
       }
 
@@ -361,11 +362,12 @@ export class Prepare {
    * Returns OK if the request's session may write through the server that has sent the request.
    * `flags`: those of a create.
    */
-  #checkSession({ sessionId, owner }: WriteRequest, flags = 0): ErrorCode {
-    const sessionError = this.#tracker.check(sessionId, owner);
+  #checkSession(request: WriteRequest, flags = 0): ErrorCode {
+    const { sessionId } = request;
+    const sessionError = this.#tracker.check(request);
     const mayBeLocal =
       this.#localSessionsEnabled &&
-      !this.#tracker.has(sessionId) &&
+      !this.#tracker.sessions.has(sessionId) &&
       !this.#closedSessions.has(sessionId);
     if (sessionError !== ErrorCode.SESSIONEXPIRED || !mayBeLocal) return sessionError;
 
@@ -456,16 +458,18 @@ export class Prepare {
     return { type: OpCode.multi, txns: failedMulti(length, index, code) };
   }
 
-  #closeSession({ sessionId, owner }: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
+  #closeSession(request: WriteRequest, zxid: Zxid): TxnBody | ErrorCode {
+    const { sessionId } = request;
+
     // Only its owner may close a live session. An expired one has no owner, so the leader can.
-    if (this.#tracker.check(sessionId, owner) === ErrorCode.SESSIONMOVED) {
+    if (this.#tracker.check(request) === ErrorCode.SESSIONMOVED) {
       return ErrorCode.SESSIONMOVED;
     }
 
     // From here on the session's writes are refused, so no ephemeral node can be created after the
     // list of its nodes has been made.
     const { nodes, pending } = this.#change.endSession(sessionId, zxid);
-    this.#tracker.setClosing(sessionId);
+    this.#tracker.send(sessionId, { type: "CLOSE_PROPOSED" });
     if (this.#localSessionsEnabled) this.#rememberClosed(sessionId);
 
     const paths = closingPaths(this.#database.tree, nodes, pending, this.#maxListBytes);

@@ -1,21 +1,16 @@
 /**
- * How a server renews the *leases* of its clients. A lease is the time for which the server knows
- * that a session cannot expire, and may therefore answer its client
- * (docs/decisions/0009-clients-stay-when-a-leader-goes.md).
+ * How a server renews the *leases* of its clients, and what it does without one (docs/sessions.md).
+ * A lease is the time for which the server knows that a session cannot expire.
  *
  * A client with the session timeout T believes in its session, and in its locks, until 2T/3 after
  * the last thing that it has received. A server that is cut off from the leader must not keep that
- * belief alive while the leader expires the session. So a server may send a client something only
- * while the session cannot expire within the next 2T/3.
- *
- * That rule protects locks, so it applies only while the session owns an ephemeral node, beginning
- * with the answer that creates the node. Other clients are answered whatever their lease says.
- * Their leases are renewed all the same, because they may become owners at any time.
+ * belief alive while the leader expires the session. So it sends something to the *owner* of an
+ * ephemeral node only while the session cannot expire within the next 2T/3. Other clients never
+ * wait. Their leases are renewed all the same, because they may become owners at any time.
  *
  * A server sends the leader a *report* of the clients that it has heard from. The leader *confirms*
- * the report after a quorum has answered a ping. Then no leader, current or future, expires such a
- * session until T after its client was heard. Clocks need not show the same time;
- * spec/proof/lease.ts has the bound on their drift.
+ * the report after a quorum has answered a ping, and names the sessions that it has expired. No
+ * leader, current or future, expires any other session until T after its client was heard.
  *
  * The timers of this chart only disconnect clients: whether a client is answered depends on its
  * lease alone. The chart takes a step in every turn of the event loop, so it is compiled to a
@@ -25,6 +20,7 @@
 import { setup } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { chartActions, type HotIn, hot } from "../chart-actions.ts";
+import type { SessionId } from "../vocabulary.ts";
 
 // The following constants are fractions of the session timeout T. The age of a lease is the time
 // since its client was heard, as far as the leader has confirmed that.
@@ -47,8 +43,14 @@ export const SEND_AWAY_FROM = 1 / 2;
 /** The time that the leader has to confirm a report. */
 export const CONFIRM_WITHIN = 1 / 6;
 
-/** A session expires this much later than T, to allow for clock drift and answers under way. */
-export const EXPIRY_MARGIN = 1 / 100;
+/** A client gives up its connection after a silence this long (ClientCnxn.readTimeout). */
+export const CLIENT_WAITS = 2 / 3;
+
+/**
+ * At this age an owner's connection is reset in any case. The kernel may still be sending earlier
+ * output over a slow link, which would keep the client's belief alive.
+ */
+const RESET_FROM = 7 / 8;
 
 /** The report and its confirmation must leave the client time, which gives up at 2T/3. */
 const REPORT_AND_CONFIRM_WITHIN = 0.3;
@@ -84,6 +86,18 @@ export function ownersReportLimitMs(timeoutMs: number, patienceMs: number): numb
   return Math.min(timeoutMs * REPORT_WITHIN, leftMs);
 }
 
+/** What the guards ask about one connection. Each time is the number of ms since its event. */
+export interface LeaseQuestion {
+  readonly timeoutMs: number;
+  readonly leaseAgeMs: number;
+}
+
+export interface ResponseQuestion {
+  readonly timeoutMs: number;
+  readonly silentMs: number;
+  readonly responseAgeMs: number;
+}
+
 /** `minTimeoutMs` is the shortest session timeout that this server grants. */
 export type LeaseEvent =
   /** This server has begun to serve in an ensemble. It may be the leader itself. */
@@ -92,12 +106,21 @@ export type LeaseEvent =
   | { readonly type: "STARTED_ALONE" }
   | { readonly type: "ROLE_ENDED" }
   | { readonly type: "CLIENT_HEARD" }
+  /** An owner has unsent output at the end of a turn. */
+  | { readonly type: "OUTPUT_READY" }
+  /** That output has to wait, and contains a response. */
+  | { readonly type: "RESPONSE_HELD" }
+  /** Each owner's lease is looked at every half tick. */
+  | { readonly type: "LEASE_INSPECTED" }
+  /** The leader has proposed the expiry of a client's session. */
+  | { readonly type: "SESSION_EXPIRING" }
   /**
    * An answer or an event waits for a lease, a client's activity has waited long enough, a client
    * wants to resume its session, or half a tick has passed.
    */
   | { readonly type: "REPORT_DUE" }
-  | { readonly type: "REPORT_CONFIRMED" }
+  /** `expiring` is null if the leader does not say which sessions it has expired. */
+  | { readonly type: "REPORT_CONFIRMED"; readonly expiring: readonly SessionId[] | null }
   /** A client has asked for a session, so there is one more deadline. */
   | { readonly type: "SESSION_REQUESTED"; readonly minTimeoutMs: number }
   /** A turn of the event loop has ended. */
@@ -124,6 +147,17 @@ export type LeaseEffect =
 const leaseSetup = setup({
   types: { events: {} as LeaseEvent },
   actions: chartActions<LeaseEffect>(),
+  guards: {
+    isFresh: (_, { timeoutMs, leaseAgeMs }: LeaseQuestion) => leaseAgeMs < timeoutMs * ANSWER_UNTIL,
+
+    // Some clients send no ping while they wait for a response. If their last activity is too old
+    // for a fresh lease, the response counts as activity, for as long as they may still wait.
+    clientWaitsSilently: (_, { timeoutMs, silentMs, responseAgeMs }: ResponseQuestion) =>
+      silentMs >= timeoutMs * ANSWER_UNTIL && responseAgeMs < timeoutMs * CLIENT_WAITS,
+
+    isRunningOut: (_, { timeoutMs, leaseAgeMs }: LeaseQuestion) =>
+      leaseAgeMs >= timeoutMs * RESET_FROM,
+  },
   delays: {
     confirmLimit: ({ event }) =>
       event.type === "TURN_ENDED" ? Math.ceil(event.minTimeoutMs * CONFIRM_WITHIN) : 0,
@@ -138,7 +172,7 @@ const leaseSetup = setup({
 
 /** The transition for a confirmed report. */
 const confirm = (target: string) =>
-  ({ target, actions: "leases.extend", meta: implementing("renewLease") }) as const;
+  ({ target, actions: "leases.extend", meta: implementing("grantLease", "renewLease") }) as const;
 
 const beginWithoutLeader = { target: "#leaderless", actions: "confirmationTimer.start" } as const;
 
@@ -166,6 +200,10 @@ const rootState = leaseSetup.createStateConfig({
   initial: "leaderless",
   on: {
     CLIENT_HEARD: hot("lease.request"),
+    OUTPUT_READY: hot("output.release", { checksGuard: "isFresh", implements: ["answer"] }),
+    RESPONSE_HELD: hot("response.countAsActivity", { checksGuard: "clientWaitsSilently" }),
+    LEASE_INSPECTED: hot("owner.reset", { checksGuard: "isRunningOut" }),
+    SESSION_EXPIRING: hot("client.sendAway"),
     LEADER_FOUND: ".confirmed",
     STARTED_ALONE: ".alone",
   },
@@ -182,7 +220,7 @@ const rootState = leaseSetup.createStateConfig({
       description:
         "No other server can expire this server's sessions, so it renews their leases itself.",
       on: {
-        CLIENT_HEARD: hot("lease.grant"),
+        CLIENT_HEARD: hot("lease.grant", { implements: ["grantLease"] }),
         ROLE_ENDED: beginWithoutLeader,
       },
     },
