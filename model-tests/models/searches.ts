@@ -21,6 +21,7 @@ const FAMILIES: Readonly<Record<string, () => Promise<readonly Search[]>>> = {
   joined: async () => (await import("./joined/joined-searches.ts")).JOINED_SEARCHES,
   reconfig: async () => (await import("./reconfig/reconfig-searches.ts")).RECONFIG_SEARCHES,
   contender: async () => (await import("./contender-model.ts")).CONTENDER_SEARCHES,
+  sessions: async () => (await import("./sessions/sessions-searches.ts")).SESSIONS_SEARCHES,
   servers: async () => (await import("./servers/servers-searches.ts")).SERVERS_SEARCHES,
 };
 

@@ -22,6 +22,7 @@ import { exposition } from "../../src/server/admin/exposition.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import { exportedMetrics } from "../../src/server/admin/metrics.ts";
 import type { Random } from "../../src/testing/random.ts";
+import { SESSION_ORDERS } from "../session-orders.ts";
 import type { SecondEnsemble } from "./second-ensemble.ts";
 import type { SimulatedCluster } from "./simulated-cluster.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
@@ -740,6 +741,27 @@ export const EXACT_FAULTS = {
     const server = cluster.servers[0]!;
     if (server.healthy && cluster.oracle.files.get(server.id)!.isAtRest) {
       noticedDamage(server.files, random, true);
+    }
+  },
+
+  /** The leader carries out one of `SESSION_ORDERS` at the end of its next turn. */
+  "order for a session": ({ cluster, random }) => {
+    const order = random.pick(Object.values(SESSION_ORDERS));
+
+    for (const { process } of cluster.servers) {
+      const authority = process.server?.member.primary?.authority;
+      if (authority === undefined) continue;
+
+      const { expireDue } = authority;
+      authority.expireDue = () => {
+        authority.expireDue = expireDue;
+        const sessions = [...authority.tracker.sessions.values()];
+        if (sessions.length > 0) {
+          const { id: sessionId, timeoutMs } = random.pick(sessions);
+          order({ authority, session: { sessionId, timeoutMs } });
+        }
+        authority.expireDue();
+      };
     }
   },
 

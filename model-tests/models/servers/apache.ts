@@ -14,9 +14,8 @@ export function leadAsApache({ member }: Server, nowMs: () => number): void {
 
   const { primary } = role;
   if (primary === null) return;
-  primary.authority.move = ({ sessionId, timeoutMs }, owner, answer) =>
-    answer(primary.authority.tracker.revalidate(sessionId, timeoutMs, owner, nowMs()));
-  primary.submitAt = (request) => primary.submit(request);
+  primary.authority.move = (session, owner, answer) =>
+    answer(primary.authority.tracker.resume(session, owner, nowMs()));
 }
 
 /**

@@ -144,6 +144,7 @@ class Run implements FaultTarget {
     this.#happened(() => `${formatZxid(txn.zxid as Zxid)} is committed (${this.#describe(txn)})`),
   );
   readonly #refinement = new Refinement({
+    tickTimeMs: LIMITS.tickTimeMs,
     voters: VOTERS,
     nowMs: () => this.#nowMs,
     failed: (detail) => this.#fail(REFINEMENT, detail),

@@ -388,22 +388,6 @@ const LATE_CONNECTION: ServersBounds = {
   goals: ["a client moves"],
 };
 
-/**
- * A's session expires while s1 is frozen, and s1 hears A again before the end of the session is
- * committed.
- */
-const LATE_CONFIRMATION: ServersBounds = {
-  name: "late confirmation",
-  A: { at: 1, habit: "staysConnected", calls: [] },
-  B: IDLE,
-  lastsMs: 1100,
-  stages: [
-    ...atOnce(stallDisk(2, 6000), stallDisk(3, 6000)),
-    { withinMs: 1100, faults: [freeze(1, 3200), freeze(1, 4200)] },
-  ],
-  goals: ["the lock passes to the other client"],
-};
-
 /** s1 and its observer hear their clients, but not the leader. */
 const CUT_OFF: ServersBounds = {
   name: "server cut off",
@@ -493,33 +477,21 @@ const LOCAL_AT_OBSERVER: ServersBounds = {
 /** The reads delay the first write until the other client's reconfig has been proposed. */
 const LATE_WRITES = [["get /a"], ["get /a"], ...TWO_WRITES, ...TWO_WRITES] as const;
 
-/** B's write waits at the last master, while B's server becomes a voter and follows the leader. */
-const LOCAL_AND_PROMOTION: ServersBounds = {
-  name: "local session and promotion",
+/**
+ * B's write is on its way to the leader, while B's server becomes an observer. That finds its
+ * master only after it has disconnected its clients.
+ */
+const LOCAL_AND_SLOW_DEMOTION: ServersBounds = {
+  name: "local session and slow demotion",
   config: `${LOCAL_SESSIONS}\n${RECONFIGS}`,
   observer: "at s1",
-  A: { at: 2, calls: [["promote s4"]] },
-  B: { at: 4, next: [4, 4], calls: LATE_WRITES },
-  stages: [{ withinMs: BUSY_MS, faults: [stallQuorumLink("s1", "s3", SHORT_MS)] }],
-  goals: ["a reconfig is committed"],
-};
-
-/** B's write is on its way to the leader, while B's server becomes an observer of a follower. */
-const LOCAL_AND_DEMOTION: ServersBounds = {
-  ...LOCAL_AND_PROMOTION,
-  name: "local session and demotion",
   A: { at: 2, calls: [["demote s1"]] },
   B: { at: 1, next: [1, 1], calls: LATE_WRITES },
-};
-
-/** The same, but B's server finds its master only after it has disconnected its clients. */
-const LOCAL_AND_SLOW_DEMOTION: ServersBounds = {
-  ...LOCAL_AND_DEMOTION,
-  name: "local session and slow demotion",
   stages: [
     ...atOnce(stallQuorumLink("s1", "s3", 3500)),
     { withinMs: BUSY_MS, faults: [stallLink("s2", "s1", 2200)] },
   ],
+  goals: ["a reconfig is committed"],
 };
 
 /**
@@ -738,14 +710,11 @@ export const SERVERS_SEARCHES: readonly Search[] = [
   MOVE_IN_TRANSFER,
   NEW_SESSION,
   LATE_CONNECTION,
-  LATE_CONFIRMATION,
   CUT_OFF,
   OBSERVERS_SYNC,
   NEW_MASTER,
   LOCAL,
   LOCAL_AT_OBSERVER,
-  LOCAL_AND_PROMOTION,
-  LOCAL_AND_DEMOTION,
   LOCAL_AND_SLOW_DEMOTION,
   LOCAL_AT_MASTER,
   LATE_LOCAL,

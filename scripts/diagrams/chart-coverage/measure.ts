@@ -12,7 +12,8 @@
 
 import type { AnyMachineSnapshot, AnyStateMachine } from "xstate";
 import type { FiredCounts } from "../../../harness/chart-coverage.ts";
-import { ChartCoverage, LiveCoverage } from "../../../harness/chart-coverage.ts";
+import { ChartCoverage } from "../../../harness/chart-coverage.ts";
+import { TransitionCounts } from "../../../linearizability/steps/transitions.ts";
 import { ReplayCoverage } from "../../../linearizability/traces/chart-replay.ts";
 import { checkTraces } from "../../../linearizability/traces/check.ts";
 import { TraceRecorder } from "../../../linearizability/traces/recorder.ts";
@@ -75,7 +76,7 @@ export async function measure(
 /** Counts both the transitions that are seen during the runs and those in their traces. */
 async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<Fired> {
   const replayed = new ReplayCoverage();
-  const live = new LiveCoverage(charts.map(({ machine }) => machine));
+  const live = new TransitionCounts();
   let lines = 0;
   for (const seed of seeds) {
     const recorder = new TraceRecorder();
@@ -86,7 +87,7 @@ async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<F
       checksTraces: false,
     };
 
-    const { failures } = await live.during(() => simulate(schedule, { traces: recorder }));
+    const { failures } = await live.duringAsync(() => simulate(schedule, { traces: recorder }));
     if (failures.length > 0) throw new Error(`seed ${seed}: ${failures[0]!.detail}`);
 
     const { violation, lines: checkedLines } = checkTraces(recorder.sources(), replayed);
@@ -96,7 +97,7 @@ async function firedInRuns({ seeds, reportProgress }: MeasureOptions): Promise<F
 
   reportProgress(`${seeds.length} simulated runs, ${lines} lines of traces`);
   const traced = [...replayed.taken].map(([chart, counts]) => [chart, Object.fromEntries(counts)]);
-  return firedOf([live.counts, Object.fromEntries(traced)]);
+  return firedOf([live.byChart(), Object.fromEntries(traced)]);
 }
 
 async function firedInPaths({ reportProgress }: MeasureOptions): Promise<Fired> {
@@ -120,14 +121,14 @@ async function firedInSearches({ searches, reportProgress }: MeasureOptions): Pr
     const { load, symmetry = false } = await searchNamed(name);
     const model = await load();
 
-    const live = new LiveCoverage(charts.map(({ machine }) => machine));
-    const { distinct, coverage, violations } = await live.during(() =>
+    const live = new TransitionCounts();
+    const { distinct, coverage, violations } = await live.duringAsync(() =>
       explore(model, { symmetry, maxStates }),
     );
     if (violations.length > 0) throw new Error(`${name}: ${violations[0]?.property} fails`);
 
     reportProgress(`${name}: ${formatCount(distinct)} states`);
-    counts.push(live.counts, coverage?.counts ?? {});
+    counts.push(live.byChart(), coverage?.counts ?? {});
   }
   return firedOf(counts);
 }

@@ -284,6 +284,7 @@ export class Member {
       servesObservers: false,
       identity: null,
       secret: null,
+      floor: null,
       history: null,
       limits: {
         tickTimeMs: 0,

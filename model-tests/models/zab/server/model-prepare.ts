@@ -75,6 +75,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
     writeBudgetBytes: Number.POSITIVE_INFINITY,
     counters,
     logger: nothing,
+    floorMs: () => 0,
     unexpected: nothing,
     prepare: () => prepare as unknown as Prepare,
     reconfig: member.members.reconfig,

@@ -1,0 +1,135 @@
+/**
+ * The model of the searches `sessions`: production's code for sessions (src/server/sessions) in
+ * every order of its inputs, with discrete time. All states share one `World`. A state is stored as
+ * the steps that lead to it, and its successors are found by taking a step and undoing it.
+ */
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { always, type Model, sometimes } from "../../model-checker/model.ts";
+import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
+import { PROPERTIES, type Property } from "./ghost.ts";
+import { keyOf, save } from "./object-graph.ts";
+import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
+import { SESSION, STEP_MS, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
+import { type SessionBounds, World } from "./world.ts";
+
+/** Situations that show that a search has reached the races that it is for. */
+const GOALS = {
+  "the session expires": ({ ghost }: World) => ghost.hasExpired,
+  "output waits for a lease": ({ connections }: World) =>
+    connections.some(({ lease }) => lease.withholdsOutput),
+  "a confirmation names the session": ({ servers }: World) =>
+    servers.some(({ downward }) =>
+      downward.some((it) => it.type === "renewed" && it.expiring?.length),
+    ),
+  "a client is answered before its move": ({ connections }: World) =>
+    connections.some(({ awaitsMove }) => awaitsMove),
+  "a late write is rejected": ({ log }: World) =>
+    log.some(({ type, cxid }) => type === OpCode.error && cxid > 0),
+  "a local session is upgraded": ({ log }: World) => log.length > 1 && log[0]!.cxid === 0,
+  "a write takes another way": ({ strays }: World) => strays.length > 0,
+  "a third leader has a floor": ({ leader }: World) =>
+    leader.epoch === 3 && leader.server.floor.remainingMs(leader.epoch) > 0,
+};
+export type Goal = keyof typeof GOALS;
+
+export interface SessionSearch extends SessionBounds {
+  readonly name: string;
+  readonly goals: readonly Goal[];
+}
+
+interface State {
+  readonly key: string;
+
+  /** The state before, and the index of the step from there. */
+  readonly from: State | null;
+  readonly step: number;
+
+  readonly violated: Property | null;
+  readonly goals: readonly Goal[];
+}
+
+/** No rule tells apart two times that are both this old. */
+const HORIZON_MS = TIMEOUT_MS + TICK_MS;
+
+const RELEVANT = {
+  // These are only for the log.
+  heardAtMs: () => null,
+  heardBy: () => null,
+
+  // A confirmation that has taken one step gives the next one all the time that it can get.
+  lastWaitMs: (ms: number) => Math.min(ms, STEP_MS),
+
+  // The next wait sets this again.
+  waitBeganMs: (ms: number, leases: { awaitsConfirmation: boolean; upstream: unknown }) =>
+    leases.awaitsConfirmation || leases.upstream === null ? ms : null,
+};
+
+export function sessionsModel(search: SessionSearch): Model<State> {
+  const world = new World(search);
+  const reset = save(world);
+
+  const stateOf = (from: State | null, step: number): State => ({
+    key: keyOf(world, { nowMs: world.nowMs, horizonMs: HORIZON_MS, relevant: RELEVANT }),
+    from,
+    step,
+    violated: world.ghost.violated,
+    goals: search.goals.filter((goal) => GOALS[goal](world)),
+  });
+
+  const attempt = (step: Step): void => {
+    try {
+      take(world, step);
+    } catch {
+      world.ghost.require("NoComplaint", false);
+    }
+  };
+
+  const visit = ({ from, step }: State): void => {
+    if (from === null) return reset();
+    visit(from);
+    attempt(stepsOf(world)[step]!);
+  };
+
+  const steps = (state: State): PlainStep<State>[] => {
+    visit(state);
+    const undo = save(world);
+
+    return stepsOf(world).map((step, index) => {
+      const [action, detail] = step;
+      undo();
+      attempt(step);
+      return { action, detail, next: stateOf(state, index) };
+    });
+  };
+
+  const usable = Object.entries(STEP_KINDS).filter(([, part]) => !part || search.budget[part]);
+  return plainModel<State>({
+    name: `sessions/${search.name}`,
+    initial: [stateOf(null, 0)],
+    actions: usable.map(([kind]) => kind),
+    steps,
+    key: ({ key }) => key,
+    properties: {
+      always: PROPERTIES.map((name) => always(name, ({ violated }) => violated !== name)),
+      sometimes: search.goals.map((goal) => sometimes(goal, ({ goals }) => goals.includes(goal))),
+    },
+    facts(state) {
+      visit(state);
+      return factsOf(world);
+    },
+  });
+}
+
+/** What a trace shows of a state. */
+function factsOf({ leader, log, connections }: World): Map<string, string> {
+  const facts = new Map([
+    ["leader", `s${leader.server.id} in epoch ${leader.epoch}`],
+    ["session", leader.authority.tracker.sessions.get(SESSION)?.stateName ?? "unknown"],
+    ["txns", `${log.length} committed, ${leader.proposals.length} proposed`],
+  ]);
+
+  for (const { socket, phase, output } of connections) {
+    facts.set(`connection ${socket}`, output === null ? phase : `${phase}, output waits`);
+  }
+  return facts;
+}

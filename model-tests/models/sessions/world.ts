@@ -1,0 +1,202 @@
+/**
+ * The state of the searches `sessions`: servers, their leader, and one client with one session.
+ * steps.ts says what can happen next.
+ */
+import type { Environment } from "../../../src/common/io/environment.ts";
+import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { Ghost } from "./ghost.ts";
+import { ModelConnection } from "./model-connection.ts";
+import { ModelLeader } from "./model-leader.ts";
+import { isClose, ModelServer } from "./model-server.ts";
+import { FIRST_TIME_MS } from "./object-graph.ts";
+import {
+  type ModelTxn,
+  SESSION,
+  STEP_MS,
+  TIMEOUT_MS,
+  type Upward,
+  type WriteKind,
+} from "./vocabulary.ts";
+
+/** How often each kind of step can happen in a run. Time, deliveries and commits have no limit. */
+export interface Budget {
+  readonly pings?: number;
+  readonly events?: number;
+  readonly writes?: number;
+  readonly moves?: number;
+  readonly elections?: number;
+  readonly relinks?: number;
+  readonly restarts?: number;
+  readonly preVotes?: number;
+  readonly blocks?: number;
+  readonly orders?: number;
+}
+
+/** What happens in the step that causes it, for each value of `SessionBounds.delays`. */
+const IMMEDIATE = {
+  "no delays": ["upward", "commit", "downward"],
+  "only the leader's messages are delayed": ["upward", "commit"],
+  "only messages are delayed": ["commit"],
+};
+
+export interface SessionBounds {
+  /** One server is standalone. Otherwise the last one leads at first. */
+  readonly servers: number;
+
+  /** The session at the start, and its server. An owner has a lock. */
+  readonly session: "owner" | "reader" | "local";
+  readonly at: number;
+
+  readonly budget: Budget;
+  readonly writeKinds?: readonly WriteKind[];
+
+  /** The only server at which the client resumes its session. Default: any. */
+  readonly movesTo?: number;
+
+  /** The timeout that the client asks for when it resumes its session. */
+  readonly askedMs?: number;
+
+  /** Whether a confirmation names the sessions that have expired. Default: it does. */
+  readonly namesExpired?: boolean;
+
+  /** Whether s1 handles its inputs before any of its timers, as after it was frozen. */
+  readonly hasLateTimers?: boolean;
+
+  /** For how long time passes. Default: for ever. */
+  readonly lastsMs?: number;
+
+  /** What can be delayed. Default: all messages, and commits. */
+  readonly delays?: keyof typeof IMMEDIATE;
+}
+
+export class World {
+  nowMs = FIRST_TIME_MS;
+  readonly endMs: number;
+  readonly bounds: SessionBounds;
+  readonly environment: Environment = Object.freeze({
+    monotonicMs: () => this.nowMs,
+    wallMs: () => this.nowMs,
+    random: () => 0,
+  });
+
+  readonly budget: Partial<Record<keyof Budget, number>>;
+  readonly ghost = new Ghost();
+  readonly log: ModelTxn[] = [];
+  readonly servers: ModelServer[];
+  leader: ModelLeader;
+
+  /** The client's connections. It has left all but the last. */
+  readonly connections: ModelConnection[] = [];
+
+  /** Writes of a server's earlier role, which can still reach the leader by another way. */
+  strays: Upward[] = [];
+
+  constructor(bounds: SessionBounds) {
+    this.bounds = Object.freeze(bounds);
+    this.endMs = FIRST_TIME_MS + (bounds.lastsMs ?? Number.POSITIVE_INFINITY);
+    this.budget = { ...bounds.budget };
+    this.servers = Array.from({ length: bounds.servers }, (_, at) => new ModelServer(at + 1, this));
+    this.leader = new ModelLeader(1, this.servers.at(-1)!, this);
+    for (const server of this.servers) {
+      server.serve(server === this.leader.server ? this.leader.mode : "follower");
+    }
+
+    const home = this.servers[bounds.at - 1]!;
+    const connection = this.connect(TIMEOUT_MS);
+    home.gate.create(connection, SESSION);
+    this.settle();
+
+    if (bounds.session === "owner") home.write(connection, "lock");
+    this.settle();
+  }
+
+  connect(timeoutMs: number): ModelConnection {
+    const isGlobal = this.log.some(({ type }) => type === OpCode.createSession);
+    const socket = this.connections.length + 1;
+    const connection = new ModelConnection(socket, timeoutMs, this.nowMs, isGlobal);
+    this.connections.push(connection);
+    return connection;
+  }
+
+  commit(txn: ModelTxn): void {
+    const { ghost } = this;
+    this.log.push(txn);
+
+    if (txn.write !== null && txn.write !== "close") ghost.writeIsCommitted(txn.cxid);
+    if (!isClose(txn)) return;
+
+    const isExpiry = txn.cxid === 0;
+    ghost.closeIsCommitted(this.nowMs, { isExpiry });
+    if (!isExpiry || this.bounds.hasLateTimers) return;
+
+    const isReading = this.connections.some(({ wasAnsweredAsOwner }) => wasAnsweredAsOwner);
+    ghost.require("OwnerIsResetInTime", !isReading);
+  }
+
+  /** Half a tick passes. */
+  tick(): void {
+    const { leader, ghost } = this;
+    this.nowMs += STEP_MS;
+
+    if (leader.hasQuorum) leader.authority.tick();
+    const punctual = this.servers.slice(this.bounds.hasLateTimers ? 1 : 0);
+    for (const server of punctual) server.tick();
+    this.endTurn();
+    ghost.forgetThePast(this.nowMs);
+
+    for (const { owesReport } of punctual) ghost.require("ActivityIsReported", !owesReport);
+    const lives = leader.authority.tracker.sessions.get(SESSION)?.stateName === "live";
+    if (lives && leader.hasQuorum && leader.hasRoom) ghost.survivesCheck(this.nowMs);
+  }
+
+  /** Ends the current epoch. The next leader may have its uncommitted txns or not. */
+  depose({ keepsProposals }: { readonly keepsProposals: boolean }): void {
+    const proposals = this.leader.proposals.splice(0);
+    this.leader.hasQuorum = false;
+    this.strays = [];
+
+    for (const server of this.servers) server.upward.length = 0;
+    for (const txn of keepsProposals ? proposals : []) this.commit(txn);
+  }
+
+  /** The server becomes the leader. A former leader has lost its quorum, and drops its clients. */
+  elect(server: ModelServer): void {
+    server.leave({ dropsClients: server.mode === "leader" });
+    this.leader = new ModelLeader(this.leader.epoch + 1, server, this);
+    server.serve(this.leader.mode);
+  }
+
+  /** The server follows the current leader, whose epoch is new to it. */
+  join(server: ModelServer): void {
+    const hasMissedEpoch = server.epoch < this.leader.epoch - 1;
+    server.leave({ dropsClients: server.mode === "leader" || hasMissedEpoch });
+    server.exchangeFloors(this.leader);
+    server.serve("follower");
+  }
+
+  endTurn(): void {
+    this.leader.endTurn();
+    for (const server of this.servers) server.endTurn();
+  }
+
+  /** Commits the txns and delivers the messages that are not delayed. */
+  settle(delays: keyof typeof IMMEDIATE = "no delays"): void {
+    const immediate = IMMEDIATE[delays];
+    for (;;) {
+      this.endTurn();
+      const { leader } = this;
+      const sender = this.servers.find(({ upward }) => upward.length > 0);
+      const receiver = this.servers.find(({ downward }) => downward.length > 0);
+
+      if (sender !== undefined && immediate.includes("upward")) {
+        leader.receive(sender, sender.upward.shift()!);
+      } else if (leader.proposals.length > 0) {
+        leader.commit();
+      } else if (receiver !== undefined && immediate.includes("downward")) {
+        receiver.receive(receiver.downward.shift()!);
+      } else {
+        return;
+      }
+    }
+  }
+}
