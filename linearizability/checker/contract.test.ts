@@ -95,11 +95,14 @@ test("a sequential create in a multi may have an ACL that hides its event", () =
     const ops = [
       { op: "create", args: { path: "/n-", data: "", mode: "persistentSequential", acl } },
     ];
-    const path = "/n-0000000000";
+    const path = "/n-0000000001";
+    const read = call(2, "exists", { path }, { zxid: 2, res: { stat: { czxid: 2 } } });
     return judge(
-      call(2, "addWatch", { path, mode: "persistent" }, { zxid: 0 }),
-      call(1, "multi", { ops }, { zxid: 1, res: { results: [{ op: "create", path }] } }),
-      call(2, "exists", { path }, { zxid: 1, res: { stat: { czxid: 1 } } }),
+      call(1, "create", { path: "/first", data: "" }, { zxid: 1 }),
+      call(2, "addWatch", { path, mode: "persistent" }, { zxid: 1 }),
+      call(1, "multi", { ops }, { zxid: 2, res: { results: [{ op: "create", path }] } }),
+      read,
+      read,
     ).verdict;
   };
 

@@ -21,7 +21,12 @@ export const PARTS: Parts = {
     Contribute: ["CONTRIBUTING.md", "docs/releasing.md", "SECURITY.md"],
   },
   Concepts: {
-    "How it works": ["docs/architecture.md", "docs/sessions.md", "docs/charts", "docs/guarantees.md"],
+    "How it works": [
+      "docs/architecture.md",
+      "docs/sessions.md",
+      "docs/charts",
+      "docs/guarantees.md",
+    ],
     "How it is checked": [
       "docs/testing.md",
       "docs/model-based-tests.md",

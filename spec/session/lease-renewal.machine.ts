@@ -44,7 +44,7 @@ export const SEND_AWAY_FROM = 1 / 2;
 export const CONFIRM_WITHIN = 1 / 6;
 
 /** A client gives up its connection after a silence this long (ClientCnxn.readTimeout). */
-export const CLIENT_WAITS = 2 / 3;
+const CLIENT_WAITS = 2 / 3;
 
 /**
  * At this age an owner's connection is reset in any case. The kernel may still be sending earlier

@@ -26,7 +26,7 @@ const MIN_MARGIN = 1 / 100;
  * are checked every half tick, so a session expires within a tick after its timeout, as in Apache
  * ZooKeeper.
  */
-export function marginMs(timeoutMs: number, tickTimeMs: number): number {
+function marginMs(timeoutMs: number, tickTimeMs: number): number {
   return Math.max(tickTimeMs / 2, timeoutMs * MIN_MARGIN);
 }
 
@@ -208,7 +208,7 @@ const rootState = sessionSetup.createStateConfig({
     },
 
     closed: {
-      description: "The session has ended, and its ephemeral znodes are deleted.",
+      description: "The session has ended, and its ephemeral nodes are deleted.",
       type: "final",
       entry: "session.forget",
     },

@@ -13,9 +13,13 @@ import type {
   Upstream,
   WriteRequest,
 } from "../../../src/server/sessions/upstream.ts";
-import { isClose, type ModelServer } from "./model-server.ts";
+import { isClose, type ModelServer, type ServersWorld } from "./model-server.ts";
 import { type ModelTxn, SESSION, TICK_MS, type Upward, zxidAt } from "./vocabulary.ts";
-import type { World } from "./world.ts";
+
+interface LeadersWorld extends ServersWorld {
+  readonly servers: readonly ModelServer[];
+  commit(txn: ModelTxn): void;
+}
 
 /** A callback. Its `origin` stands for what it has captured, which the search cannot see. */
 interface Task {
@@ -48,9 +52,9 @@ export class ModelLeader implements Proposer {
 
   /** Who has caused the step that is running. */
   #origin = "";
-  readonly #world: World;
+  readonly #world: LeadersWorld;
 
-  constructor(epoch: number, server: ModelServer, world: World) {
+  constructor(epoch: number, server: ModelServer, world: LeadersWorld) {
     this.mode = world.bounds.servers === 1 ? "standalone" : "leader";
     this.epoch = epoch as Epoch;
     this.server = server;
@@ -169,6 +173,14 @@ export class ModelLeader implements Proposer {
       submit: (request) => this.#submit(request),
       sync: () => {},
     } satisfies Upstream);
+  }
+
+  /** Does what ACKEPOCH and NEWLEADER do to the floors. */
+  exchangeFloors(learner: ModelServer): void {
+    const { epoch, server } = this;
+    server.floor.learnerSaid(epoch, learner.floor.remainingMs(epoch));
+    this.authority.applyFloor();
+    learner.floor.leaderSaid(epoch, server.floor.remainingMs(epoch));
   }
 
   /** Does what `LeaderRole` does with a learner's packet. */

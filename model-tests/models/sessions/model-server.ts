@@ -4,6 +4,7 @@
  */
 import type { ServingMode } from "../../../spec/serving/serving.machine.ts";
 import type { Epoch, ServerId, SessionId } from "../../../spec/vocabulary.ts";
+import type { Environment } from "../../../src/common/io/environment.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { CreateFlags, OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { ExpiryFloor } from "../../../src/server/sessions/floor.ts";
@@ -15,11 +16,12 @@ import {
   ownRequest,
   type Upstream,
 } from "../../../src/server/sessions/upstream.ts";
-import { CLIENT_WAITS_MS } from "./ghost.ts";
+import type { SessionBounds } from "./bounds.ts";
+import { CLIENT_WAITS_MS, type Ghost } from "./ghost.ts";
 import type { ModelConnection } from "./model-connection.ts";
-import type { ModelLeader } from "./model-leader.ts";
 import {
   type Downward,
+  type ModelTxn,
   SESSION,
   SYNC_LIMIT_MS,
   TICK_MS,
@@ -28,11 +30,26 @@ import {
   type WriteKind,
   zxidAt,
 } from "./vocabulary.ts";
-import type { World } from "./world.ts";
 
 /** The record of a create ends with its flags. */
 const EPHEMERAL = Buffer.from([0, 0, 0, CreateFlags.ephemeral]);
 const OPS = { set: OpCode.setData, lock: OpCode.create, close: OpCode.closeSession };
+
+/** What a server sees of the `World`. */
+export interface ServersWorld {
+  readonly nowMs: number;
+  readonly bounds: SessionBounds;
+  readonly environment: Environment;
+  readonly ghost: Ghost;
+  readonly log: readonly ModelTxn[];
+  readonly connections: readonly ModelConnection[];
+  readonly leader: {
+    readonly epoch: Epoch;
+    readonly hasQuorum: boolean;
+    readonly server: ModelServer;
+    upstream(): Upstream;
+  };
+}
 
 export class ModelServer {
   readonly id: ServerId;
@@ -60,9 +77,9 @@ export class ModelServer {
   readonly preVotes: { readonly epoch: number; readonly untilMs: number }[] = [];
   owesReport = false;
 
-  readonly #world: World;
+  readonly #world: ServersWorld;
 
-  constructor(id: number, world: World) {
+  constructor(id: number, world: ServersWorld) {
     const hasLocalSessions = world.bounds.session === "local";
     this.id = id as ServerId;
     this.#world = world;
@@ -137,13 +154,6 @@ export class ModelServer {
       this.#forward(connection);
     }
     this.gate.resubmitted({ newEpoch });
-  }
-
-  /** Does what ACKEPOCH and NEWLEADER do to the floors. */
-  exchangeFloors({ epoch, server, authority }: ModelLeader): void {
-    server.floor.learnerSaid(epoch, this.floor.remainingMs(epoch));
-    authority.applyFloor();
-    this.floor.leaderSaid(epoch, server.floor.remainingMs(epoch));
   }
 
   preVote(epoch: number): void {

@@ -6,11 +6,12 @@
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
+import type { SessionBounds } from "./bounds.ts";
 import { PROPERTIES, type Property } from "./ghost.ts";
 import { keyOf, save } from "./object-graph.ts";
 import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
 import { SESSION, STEP_MS, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
-import { type SessionBounds, World } from "./world.ts";
+import { World } from "./world.ts";
 
 /** Situations that show that a search has reached the races that it is for. */
 const GOALS = {
@@ -30,7 +31,7 @@ const GOALS = {
   "a third leader has a floor": ({ leader }: World) =>
     leader.epoch === 3 && leader.server.floor.remainingMs(leader.epoch) > 0,
 };
-export type Goal = keyof typeof GOALS;
+type Goal = keyof typeof GOALS;
 
 export interface SessionSearch extends SessionBounds {
   readonly name: string;

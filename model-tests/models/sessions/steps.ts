@@ -1,8 +1,9 @@
 /** The steps of the searches `sessions`: all that can happen next in a state. */
 import { SESSION_ORDERS } from "../../session-orders.ts";
+import type { Budget } from "./bounds.ts";
 import { ModelServer } from "./model-server.ts";
 import { SESSION, TIMEOUT_MS } from "./vocabulary.ts";
-import type { Budget, World } from "./world.ts";
+import type { World } from "./world.ts";
 
 /** For each kind of step, the part of the budget that it uses up. */
 export const STEP_KINDS = {

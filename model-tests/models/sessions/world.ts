@@ -4,70 +4,13 @@
  */
 import type { Environment } from "../../../src/common/io/environment.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { type Budget, IMMEDIATE, type SessionBounds } from "./bounds.ts";
 import { Ghost } from "./ghost.ts";
 import { ModelConnection } from "./model-connection.ts";
 import { ModelLeader } from "./model-leader.ts";
 import { isClose, ModelServer } from "./model-server.ts";
 import { FIRST_TIME_MS } from "./object-graph.ts";
-import {
-  type ModelTxn,
-  SESSION,
-  STEP_MS,
-  TIMEOUT_MS,
-  type Upward,
-  type WriteKind,
-} from "./vocabulary.ts";
-
-/** How often each kind of step can happen in a run. Time, deliveries and commits have no limit. */
-export interface Budget {
-  readonly pings?: number;
-  readonly events?: number;
-  readonly writes?: number;
-  readonly moves?: number;
-  readonly elections?: number;
-  readonly relinks?: number;
-  readonly restarts?: number;
-  readonly preVotes?: number;
-  readonly blocks?: number;
-  readonly orders?: number;
-}
-
-/** What happens in the step that causes it, for each value of `SessionBounds.delays`. */
-const IMMEDIATE = {
-  "no delays": ["upward", "commit", "downward"],
-  "only the leader's messages are delayed": ["upward", "commit"],
-  "only messages are delayed": ["commit"],
-};
-
-export interface SessionBounds {
-  /** One server is standalone. Otherwise the last one leads at first. */
-  readonly servers: number;
-
-  /** The session at the start, and its server. An owner has a lock. */
-  readonly session: "owner" | "reader" | "local";
-  readonly at: number;
-
-  readonly budget: Budget;
-  readonly writeKinds?: readonly WriteKind[];
-
-  /** The only server at which the client resumes its session. Default: any. */
-  readonly movesTo?: number;
-
-  /** The timeout that the client asks for when it resumes its session. */
-  readonly askedMs?: number;
-
-  /** Whether a confirmation names the sessions that have expired. Default: it does. */
-  readonly namesExpired?: boolean;
-
-  /** Whether s1 handles its inputs before any of its timers, as after it was frozen. */
-  readonly hasLateTimers?: boolean;
-
-  /** For how long time passes. Default: for ever. */
-  readonly lastsMs?: number;
-
-  /** What can be delayed. Default: all messages, and commits. */
-  readonly delays?: keyof typeof IMMEDIATE;
-}
+import { type ModelTxn, SESSION, STEP_MS, TIMEOUT_MS, type Upward } from "./vocabulary.ts";
 
 export class World {
   nowMs = FIRST_TIME_MS;
@@ -170,7 +113,7 @@ export class World {
   join(server: ModelServer): void {
     const hasMissedEpoch = server.epoch < this.leader.epoch - 1;
     server.leave({ dropsClients: server.mode === "leader" || hasMissedEpoch });
-    server.exchangeFloors(this.leader);
+    this.leader.exchangeFloors(server);
     server.serve("follower");
   }
 

@@ -9,6 +9,7 @@ import { COVERAGE_FILE, CoverageData, coverageOf, fingerprintOf } from "../cover
 import { place } from "../layout.ts";
 import { detailSvg } from "../svg.tsx";
 import { objectionsTo } from "./objections.ts";
+import { unsentEventsOf } from "./unsent-events.ts";
 
 test.each(charts)(
   "the coverage of $machine.id is complete, or known to be stale",
@@ -20,6 +21,10 @@ test.each(charts)(
     if (!coverageOf(data, machine).isStale) expect(measured).toEqual(existing);
   },
 );
+
+test.each(charts)("a search or a simulated run sends each event of $machine.id", ({ machine }) => {
+  expect(unsentEventsOf(machine, readJsonFile(CoverageData, COVERAGE_FILE))).toEqual([]);
+});
 
 const doorWith = (on: object): AnyStateMachine =>
   createMachine({ id: "door", initial: "shut", states: { shut: { on: { ...on } }, open: {} } });
@@ -38,6 +43,16 @@ test.for([
   ["a new effect", { PUSH: { target: "open", actions: "bell.ring" } }],
 ] as const)("%s makes the coverage stale", ([, on]) => {
   expect(coverageOf(DOOR_DATA, doorWith(on)).isStale).toBe(true);
+});
+
+test("an event is unsent if it is new, or if only generated tests send it", () => {
+  const door = doorWith({ PUSH: "open", PULL: "open", KICK: "open" });
+  const measured = { door: { "shut PUSH#0": ["run"], "shut PULL#0": ["path", "walk"] } } as const;
+
+  expect(unsentEventsOf(door, { ...DOOR_DATA, charts: measured })).toEqual([
+    expect.stringContaining("sends PULL to the chart door. Add an operation"),
+    expect.stringContaining("sends KICK to the chart door"),
+  ]);
 });
 
 test("a new description does not make the coverage stale", () => {

@@ -56,7 +56,7 @@ export interface SessionConnection {
 }
 
 /** Why the rules of sessions end a connection. */
-export type SessionEndReason =
+type SessionEndReason =
   | "closed"
   | "expired"
   | "moved"
@@ -106,7 +106,7 @@ export interface Clients<C> {
   turnAway(connection: C, why: string): void;
 }
 
-export interface GateSettings {
+interface GateSettings {
   readonly tickTimeMs: number;
   readonly syncLimitMs: number;
 
