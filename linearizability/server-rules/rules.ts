@@ -11,6 +11,8 @@ export const SERVER_RULES = {
   SessionExpiresOnce: "A leader expires only a session that is still open.",
   ExpiryNotEarly:
     "A session expires only a whole timeout after its client's last answered request.",
+  DeadlinesAreKept:
+    "A leader expires a session when its deadline has passed, and sets no deadline far ahead.",
   RemovalNotEarly:
     "A leader removes only empty containers that were used, " +
     "and empty nodes whose time to live is over.",

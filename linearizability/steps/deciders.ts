@@ -70,6 +70,12 @@ const DEADLINE: readonly Decider[] = [
 
 const FLOOR: Decider = [`${SESSIONS}/floor.ts`, "remainingMs", "#raise"];
 
+const EXPIRY: readonly Decider[] = [
+  [`${SESSIONS}/authority.ts`, "constructor", "tick", "expireDue"],
+  FLOOR,
+  ...DEADLINE,
+];
+
 const REPORT: readonly Decider[] = [
   [`${SESSIONS}/leases.ts`, "#requestRenewal", "tick", "#sendReport", "serve"],
   [`${LEARNER}/learner-role.ts`, "renew", "reportSessions"],
@@ -166,13 +172,14 @@ export const DECIDERS: Partial<
     [`${SESSIONS}/expiry-queue.ts`, "remove", "takeDue"],
   ],
   ExpiryNotEarly: [...REPORT, [`${SESSIONS}/gate.ts`, "heard", "markActive"], FLOOR, ...DEADLINE],
+  DeadlinesAreKept: EXPIRY,
   RemovalNotEarly: [[`${LEADER}/container-manager.ts`, "removable"]],
   CommitNotLate: COMMIT,
   NoPacketIsRejected: [...PLAN, ...LEARNERS_HISTORY],
 
   S3: OWNERSHIP,
   P4: OWNERSHIP,
-  S8: [[`${SESSIONS}/authority.ts`, "constructor", "tick", "expireDue"], FLOOR, ...DEADLINE],
+  S8: EXPIRY,
 };
 
 /**

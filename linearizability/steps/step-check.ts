@@ -8,6 +8,7 @@ import { UNCOVERED } from "../refinement/uncovered.ts";
 import { codeOf, reportsError, reportsRepairedFile } from "../server-rules/complaints.ts";
 import { checkCommitPoint, watchElectionRate, watchLinks } from "../server-rules/replication.ts";
 import { describeBreach, type RuleJudge, SERVER_RULES } from "../server-rules/rules.ts";
+import { watchDeadlines } from "../server-rules/session-deadlines.ts";
 import { ErrorTolerance } from "../server-rules/tolerated-errors.ts";
 import { captureStack, serverFramesOf } from "./call-stack.ts";
 import { type ClientListener, ClientTraffic } from "./client-traffic.ts";
@@ -151,6 +152,7 @@ class StepCheck {
     this.#expiries.watch(server);
     watchElectionRate(server, this);
     watchLinks(server, this);
+    watchDeadlines(server, this);
 
     const process = new WatchedProcess(replayed, {
       disk,

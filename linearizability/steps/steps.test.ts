@@ -113,16 +113,16 @@ const BUGS = [
   {
     name: "a follower leaves its readers out of its reports",
     file: "src/server/sessions/leases.ts",
-    before: "upstream.renew(this.#reported);",
-    after: "upstream.renew(this.#reported.filter((it) => this.#needsLease(it)));",
-    expected: /renewLease\(.*needs "the leader has been told of x.*lease\.ts:\d+.*#sendReport/s,
+    before: "renew(this.reported);",
+    after: "renew(this.reported.filter((it) => this.#needsLease(it)));",
+    expected: /grantLease\(.*needs "the leader has been told of x.*lease\.ts:\d+.*#sendReport/s,
   },
   {
     name: "a leader closes an expired session twice",
-    file: "src/server/replication/leader/primary.ts",
-    before: "for (const id of expired) this.closeSession(id);",
-    after: "for (const id of [...expired, ...expired]) this.closeSession(id);",
-    expected: /SessionExpiresOnce.*which has ended.*Primary\.closeSession \(src\S+primary\.ts/s,
+    file: "src/server/sessions/authority.ts",
+    before: "proposer.propose(this.#closeOf(id));",
+    after: "for (const it of [id, id]) proposer.propose(this.#closeOf(it));",
+    expected: /SessionExpiresOnce.*which has ended.*perform \(src\S+authority\.ts/s,
   },
 ];
 

@@ -26,6 +26,7 @@ import {
   watchElectionRate,
   watchLinks,
 } from "../../../linearizability/server-rules/replication.ts";
+import { watchDeadlines } from "../../../linearizability/server-rules/session-deadlines.ts";
 import { SignsOfLife } from "../../../linearizability/server-rules/signs-of-life.ts";
 import { ErrorTolerance } from "../../../linearizability/server-rules/tolerated-errors.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
@@ -267,6 +268,7 @@ export class Oracle implements Facts {
     this.files.set(id, files);
     files.watch(server);
     watchLinks(server, this);
+    watchDeadlines(server, this);
 
     before(server.storage.log, "append", (zxid, entry) => {
       if (this.#groups) this.#loggers.set(zxid, [...(this.#loggers.get(zxid) ?? []), id]);
