@@ -29,19 +29,28 @@ async function connectClient(host: RealHost, port: number) {
   return { client, accepted };
 }
 
+const EXIT = { type: "process.exit", code: 0 } as const;
+
 // After an ordinary close, the client would read all of it, and then the end of the stream.
-test("a client that is dropped does not get what the kernel has not sent yet", async () => {
+test.for([
+  ["is dropped", ["destroy"]],
+  ["is dropped right after a close", ["close", "destroy"]],
+  ["is still connected at the exit", ["exit"]],
+  ["is closed at the exit", ["close", "exit"]],
+] as const)("a client that %s does not get what the kernel has not sent", async ([, verbs]) => {
   const host = await RealHost.start();
   const { client, accepted } = await connectClient(host, await listen(host, "client"));
   const end = new SocketEnd(host, accepted.socket);
+  const closed = new Promise((resolve) => client.on("close", resolve));
   const sentBytes = 1_000_000;
 
   host.emit(end.write(Buffer.alloc(sentBytes)), end.effect("drain"));
   await end.gets("SOCKET_DRAINED");
-  host.emit(end.effect("destroy"));
-  await end.gets("SOCKET_CLOSED");
+  host.emit(...verbs.map((verb) => (verb === "exit" ? EXIT : end.effect(verb))));
+  await host.pass(QUIET_MS);
 
-  await new Promise((resolve) => client.resume().on("close", resolve));
+  client.resume();
+  await closed;
   expect(client.bytesRead).toBeLessThan(sentBytes);
 });
 

@@ -410,12 +410,20 @@ export class Sockets {
   }
 
   /** Closes a connection at once, and drops the output that still waits. */
-  destroy(id: SocketId): void {
+  destroy(id: SocketId, { mayWait = true } = {}): void {
     const socket = this.#sockets.get(id);
     if (socket === undefined) return;
 
     const { isForClient, carrier } = socket as HostSocket;
-    if (isForClient && carrier.bytesWritten > 0) resetAtClose(carrier);
+    if (isForClient && carrier.bytesWritten > 0) {
+      // libuv refuses a reset while it is passing a FIN to the kernel, which takes one turn.
+      if (!isPassingFin(carrier)) {
+        resetAtClose(carrier);
+      } else if (mayWait) {
+        setImmediate(() => this.destroy(id, { mayWait: false }));
+        return;
+      }
+    }
     socket.destroy(socket.writableLength > 0 ? DISCARDED : undefined);
   }
 
@@ -453,13 +461,13 @@ export class Sockets {
   closeAll(): void {
     for (const { port } of [...this.#listeners.values()]) this.unlisten(port);
 
-    for (const socket of this.#sockets.values()) {
+    for (const [id, socket] of this.#sockets) {
       // TLS passes one write to the kernel at once, and the following ones before the next
       // `setImmediate`. A client's last answer may be among them.
       if ((socket as HostSocket).records !== null && socket.writableLength > 0) {
-        setImmediate(() => socket.destroy());
+        setImmediate(() => this.destroy(id));
       } else {
-        socket.destroy();
+        this.destroy(id);
       }
     }
 
@@ -524,17 +532,17 @@ function isForClients(port: ListenPort): boolean {
   return port === "client" || port === "secureClient";
 }
 
+function isPassingFin(socket: Socket): boolean {
+  const { destroyed, writableEnded, writableFinished, writableLength } = socket;
+  return !destroyed && writableEnded && !writableFinished && writableLength === 0;
+}
+
 /**
  * Makes the next `destroy` send a RST. After an ordinary close, the kernel would go on sending what
  * it has accepted, which can take a slow link minutes. The client would believe in its locks that
  * long.
  */
 function resetAtClose(carrier: Socket): void {
-  // libuv refuses a reset while it is passing a FIN to the kernel, and would leave the socket open.
-  const isShuttingDown =
-    carrier.writableEnded && !carrier.writableFinished && carrier.writableLength === 0;
-  if (isShuttingDown) return;
-
   // `resetAndDestroy` sets this flag too, but it takes no error, and throws for a TLS socket.
   Object.assign(tcpSocketOf(carrier), { resetAndClosing: true });
 }
