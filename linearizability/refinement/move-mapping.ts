@@ -121,7 +121,9 @@ export class MoveMapping {
       return isExpiry && sessions.leased(sessionId) !== undefined ? "expiry" : "close";
     }
 
-    return errorsIn(txn).length === 0 ? "write" : null;
+    // An empty multi succeeds for any session, as in Apache ZooKeeper, and changes nothing.
+    const isEmpty = body.type === OpCode.multi && body.txns.length === 0;
+    return !isEmpty && errorsIn(txn).length === 0 ? "write" : null;
   }
 
   /** The server has applied a committed txn, which may answer a client. */
