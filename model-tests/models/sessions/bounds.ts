@@ -7,6 +7,10 @@ export interface Budget {
   readonly events?: number;
   readonly writes?: number;
   readonly moves?: number;
+
+  /** Connections that the client opens and abandons, whose ConnectRequests arrive at any time. */
+  readonly dials?: number;
+
   readonly elections?: number;
   readonly relinks?: number;
   readonly restarts?: number;

@@ -13,9 +13,13 @@ export const PROPERTIES = [
   // last sign of life that it knows of; and no later than one more half tick after that.
   "ExpiryNotEarly",
   "ExpiryNotLate",
+  // A client is granted no longer timeout than the next leader would find in the log.
+  "TimeoutIsLogged",
   // A learner tells its leader of a client within half a tick.
   "ActivityIsReported",
   "ExpiredOnlyIfClosed",
+  // A server that has applied the close does not give the session to a client again.
+  "ClosedStaysClosed",
   // No write takes effect after the close, or after a newer connection is served.
   "NewestConnectionWrites",
   // A response does not wait for a client that sends nothing more until it has got it.

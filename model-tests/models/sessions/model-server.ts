@@ -69,6 +69,9 @@ export class ModelServer {
   upward: Upward[] = [];
   downward: Downward[] = [];
 
+  /** Accepted connections whose ConnectRequests have not arrived yet. */
+  readonly unread: ModelConnection[] = [];
+
   /** The session's connection here, if it has one. */
   readonly bySession = new Map<typeof SESSION, ModelConnection>();
   readonly timers = new Map<string, { readonly atMs: number; readonly fire: () => void }>();
@@ -113,6 +116,10 @@ export class ModelServer {
   /** Whether its role is of the current leader's epoch. */
   get isCurrent(): boolean {
     return this.epoch === this.#world.leader.epoch && this.#world.leader.hasQuorum;
+  }
+
+  get #hasAppliedClose(): boolean {
+    return this.#world.log.slice(0, this.applied).some(isClose);
   }
 
   // ---- roles
@@ -229,8 +236,7 @@ export class ModelServer {
 
     if (error === ErrorCode.SESSIONMOVED) this.#end(connection);
     if (error === ErrorCode.SESSIONEXPIRED) {
-      const isClosed = this.#world.log.slice(0, this.applied).some(isClose);
-      ghost.require("ExpiredOnlyIfClosed", isClosed);
+      ghost.require("ExpiredOnlyIfClosed", this.#hasAppliedClose);
     }
   }
 
@@ -287,6 +293,7 @@ export class ModelServer {
       oldestUnreadSocket: () => Number.POSITIVE_INFINITY,
       attach: (connection) => this.bySession.set(SESSION, connection),
       confirm: (connection) => {
+        ghost.require("ClosedStaysClosed", !this.#hasAppliedClose);
         connection.phase = "served";
         connection.output = "event";
       },
@@ -359,6 +366,10 @@ export class ModelServer {
     // A client that has moved may know of its lock from another server.
     const isLocked = !ghost.isClosed && log.some(({ write }) => write === "lock");
     if (this.hasLock || (connection.awaitsMove && isLocked)) ghost.ownerIsAnswered(nowMs);
+    ghost.require(
+      "TimeoutIsLogged",
+      connection.timeoutMs <= (this.sessions.get(SESSION) ?? TIMEOUT_MS),
+    );
     connection.wasAnsweredAsOwner ||= this.hasLock;
     if (connection === connections.at(-1)) {
       connection.wasUsed = true;

@@ -17,6 +17,8 @@ export const STEP_KINDS = {
   Event: "events",
   Write: "writes",
   Move: "moves",
+  Dial: "dials",
+  LateRequest: null,
   Elect: "elections",
   Relink: "relinks",
   Restart: "restarts",
@@ -58,6 +60,16 @@ function* clientSteps(world: World): Generator<Step> {
     const { id, connection, gate } = server;
     if (server.epoch > 0 && (movesTo ?? id) === id) {
       yield ["Move", `to s${id}`, () => gate.resume(world.connect(askedMs), SESSION, 0)];
+      yield ["Dial", `s${id}`, () => server.unread.push(world.connect(askedMs))];
+    }
+
+    if (server.unread.length > 0) {
+      const arrive = (): void => {
+        const late = server.unread.shift()!;
+        late.wasUsed = true;
+        gate.resume(late, SESSION, 0);
+      };
+      yield ["LateRequest", `at s${id}`, arrive];
     }
 
     // What the client has sent on a connection that it has left may arrive at any time.

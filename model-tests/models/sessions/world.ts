@@ -18,7 +18,7 @@ export class World {
   readonly bounds: SessionBounds;
   readonly environment: Environment = Object.freeze({
     monotonicMs: () => this.nowMs,
-    wallMs: () => this.nowMs,
+    wallMs: () => 2 * this.nowMs,
     random: () => 0,
   });
 
