@@ -67,7 +67,11 @@ test("who has lost the lock, when was it last heard, and from where?", async () 
   expect(heardMs).toBeLessThan(afterMs + 1500);
 
   await logged(follower, "session opened", far.session, `"port":${far.port}`);
-  await logged(follower, "session disconnected: the session has expired", far.session);
+  await logged(
+    follower,
+    "session disconnected: this server heard nothing from the client for too long",
+    far.session,
+  );
 });
 
 test("a session with many nodes has all of them named", async () => {

@@ -1,5 +1,5 @@
 /** Damaged and lost files, and whole ones that look so (decision 14). */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
@@ -72,8 +72,10 @@ test("the last copy of committed txns is kept, and salvage continues from it", a
   await ensemble.serves();
   await write(a);
 
+  // An empty server would have no vote, but old files look right.
   await ensemble.killAll();
   b.wipe();
+  cpSync(c.filesDir, b.filesDir, { recursive: true });
   for (const server of [b, c]) server.start();
   await ensemble.serves();
 

@@ -4,7 +4,7 @@ import type { ConnectionEventType } from "./connection-table.ts";
 export const END_REASONS = {
   closed: "the client closed its session",
   lost: "the client or the network closed the connection",
-  silent: "this server heard nothing from the client within its timeout",
+  silent: "this server heard nothing from the client for too long",
   expired: "the session has expired",
   gone: "the client asks for a session that has ended",
   moved: "the session has a newer connection",
