@@ -29,7 +29,7 @@ async function connectClient(host: RealHost, port: number) {
   return { client, accepted };
 }
 
-const EXIT = { type: "process.exit", code: 0 } as const;
+const EXIT = { type: "process.exit", code: 0, reason: "stopped" } as const;
 
 // After an ordinary close, the client would read all of it, and then the end of the stream.
 test.for([
