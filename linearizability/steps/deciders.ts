@@ -145,6 +145,8 @@ export const DECIDERS: Partial<
     [`${SESSIONS}/gate.ts`, "resume", "revalidated", "#attach", "#answerBeforeMove"],
     [`${SESSIONS}/authority.ts`, "#move", "confirm"],
     [`${SESSIONS}/session-tracker.ts`, "resume"],
+    [`${SESSIONS}/leases.ts`, "#extend"],
+    ...REPORT,
     CONFIRMATION,
   ],
   renewLease: [

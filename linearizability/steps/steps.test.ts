@@ -115,7 +115,7 @@ const BUGS = [
     file: "src/server/sessions/leases.ts",
     before: "renew(this.reported);",
     after: "renew(this.reported.filter((it) => this.#needsLease(it)));",
-    expected: /grantLease\(.*needs "the leader has been told of x.*lease\.ts:\d+.*#sendReport/s,
+    expected: /grantLease\(.*needs "the leader has found x alive.*lease\.ts:\d+.*#sendReport/s,
   },
   {
     name: "a leader closes an expired session twice",

@@ -2,7 +2,9 @@ import { expect, test } from "vitest";
 import type { Epoch } from "../../../spec/vocabulary.ts";
 import { ExpiryFloor } from "./floor.ts";
 
-const [FIRST, SECOND, THIRD] = [1, 2, 3] as [Epoch, Epoch, Epoch];
+const FIRST = 1 as Epoch;
+const SECOND = 2 as Epoch;
+const THIRD = 3 as Epoch;
 
 function newFloor() {
   const time = { ms: 0 };
@@ -24,7 +26,8 @@ test("a pre-vote against the new leader leaves that leader's floor as it is", ()
   floor.preVoted(FIRST);
   time.ms = 3000;
   floor.preVoted(SECOND);
-  expect([floor.remainingMs(SECOND), floor.remainingMs(THIRD)]).toEqual([7000, 10_000]);
+  expect(floor.remainingMs(SECOND)).toBe(7000);
+  expect(floor.remainingMs(THIRD)).toBe(10_000);
 });
 
 test("a leader takes the highest floor of its learners, but no more than syncLimit", () => {
@@ -41,5 +44,6 @@ test("a leader takes the highest floor of its learners, but no more than syncLim
 test("a learner passes its leader's floor only to later leaders", () => {
   const { floor } = newFloor();
   floor.leaderSaid(SECOND, 5000);
-  expect([floor.remainingMs(SECOND), floor.remainingMs(THIRD)]).toEqual([0, 5000]);
+  expect(floor.remainingMs(SECOND)).toBe(0);
+  expect(floor.remainingMs(THIRD)).toBe(5000);
 });

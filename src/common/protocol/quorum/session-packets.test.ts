@@ -31,6 +31,7 @@ test("the floor is no part of the configuration", () => {
   const configuration = "server.1=a:2888:3888:participant\nversion=0";
   const text = configuration + floorLine(0);
 
-  expect([floorIn(text), floorIn(configuration)]).toEqual([0, null]);
+  expect(floorIn(text)).toBe(0);
+  expect(floorIn(configuration)).toBeNull();
   expect(withoutFloor(text)).toBe(configuration);
 });
