@@ -17,6 +17,9 @@ export interface Budget {
   readonly preVotes?: number;
   readonly blocks?: number;
   readonly orders?: number;
+
+  /** Signs of life of a second session. Without this entry, there is no such session. */
+  readonly bystanderPings?: number;
 }
 
 /** What happens in the step that causes it, for each value of `SessionBounds.delays`. */
@@ -24,6 +27,7 @@ export const IMMEDIATE = {
   "no delays": ["upward", "commit", "downward"],
   "only the leader's messages are delayed": ["upward", "commit"],
   "only messages are delayed": ["commit"],
+  "messages to the leader are not delayed": ["upward"],
 };
 
 export interface SessionBounds {

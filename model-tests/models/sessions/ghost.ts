@@ -51,6 +51,9 @@ export class Ghost {
   /** The latest floor of a server that has since served under a later leader. */
   floorMs = 0;
 
+  /** When the leader last heard of the second session. */
+  bystanderHeardMs = 0;
+
   hasExpired = false;
   isClosed = false;
 
@@ -78,6 +81,11 @@ export class Ghost {
   expiryIsProposed(nowMs: number): void {
     const fromMs = Math.max(this.heardMs, this.floorMs);
     this.require("ExpiryNotEarly", nowMs >= fromMs + this.grantedMs + STEP_MS);
+  }
+
+  bystanderExpires(nowMs: number): void {
+    this.require("ExpiryNotEarly", nowMs >= this.bystanderHeardMs + TIMEOUT_MS + STEP_MS);
+    this.bystanderHeardMs = 0;
   }
 
   /** The leader has checked its sessions, and this one lives on. */

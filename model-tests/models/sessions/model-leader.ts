@@ -14,7 +14,15 @@ import type {
   WriteRequest,
 } from "../../../src/server/sessions/upstream.ts";
 import { isClose, type ModelServer, type ServersWorld } from "./model-server.ts";
-import { type ModelTxn, SESSION, TICK_MS, type Upward, zxidAt } from "./vocabulary.ts";
+import {
+  BYSTANDER,
+  type ModelTxn,
+  SESSION,
+  TICK_MS,
+  TIMEOUT_MS,
+  type Upward,
+  zxidAt,
+} from "./vocabulary.ts";
 
 interface LeadersWorld extends ServersWorld {
   readonly servers: readonly ModelServer[];
@@ -60,6 +68,7 @@ export class ModelLeader implements Proposer {
     this.server = server;
     this.#world = world;
     world.ghost.leaderHears(world.nowMs);
+    if (server.sessions.has(BYSTANDER)) world.ghost.bystanderHeardMs = world.nowMs;
 
     const options = {
       self: server.id,
@@ -119,6 +128,12 @@ export class ModelLeader implements Proposer {
     const { tracker } = this.authority;
     const { nowMs, log, ghost, bounds } = this.#world;
     const { op, cxid, owner } = request;
+
+    if (request.sessionId === BYSTANDER) {
+      ghost.bystanderExpires(nowMs);
+      tracker.send(BYSTANDER, { type: "CLOSE_PROPOSED" });
+      return { type: OpCode.closeSession, paths: null };
+    }
 
     if (op === OpCode.createSession) {
       const timeOut = request.body.readInt32BE();
@@ -211,6 +226,11 @@ export class ModelLeader implements Proposer {
         downward.push({ type: "renewed", expiring: namesExpired ? expiring : null }),
       );
     }
+  }
+
+  hearBystander(): void {
+    this.#world.ghost.bystanderHeardMs = this.#world.nowMs;
+    this.authority.touch(BYSTANDER, TIMEOUT_MS, this.server.id);
   }
 
   #hear(): void {

@@ -20,6 +20,7 @@ import type { SessionBounds } from "./bounds.ts";
 import { CLIENT_WAITS_MS, type Ghost } from "./ghost.ts";
 import type { ModelConnection } from "./model-connection.ts";
 import {
+  BYSTANDER,
   type Downward,
   type ModelTxn,
   SESSION,
@@ -87,6 +88,7 @@ export class ModelServer {
     this.id = id as ServerId;
     this.#world = world;
     this.floor = new ExpiryFloor(world.environment, SYNC_LIMIT_MS);
+    if (world.bounds.budget.bystanderPings) this.sessions.set(BYSTANDER, TIMEOUT_MS);
 
     this.gate = new SessionGate({
       clients: this.#clients(),
@@ -213,6 +215,12 @@ export class ModelServer {
     const txn = this.#world.log[this.applied++]!;
     const { body } = txn;
     const { connection } = this;
+
+    if (txn.sessionId === BYSTANDER) {
+      this.sessions.delete(BYSTANDER);
+      this.gate.applied(txn, undefined);
+      return;
+    }
 
     this.hasLock ||= txn.write === "lock";
     if (body.type === OpCode.createSession) this.sessions.set(SESSION, body.timeOut);
@@ -360,6 +368,9 @@ export class ModelServer {
     const { connection } = this;
     if (!connection?.output || this.gate.leases.holdsOutput(connection)) return;
 
+    // That call may have reset the connection, which discards its output.
+    if (connection.phase === "closed") return;
+
     connection.output = null;
     connection.lastReplyMs = 0;
 
@@ -378,5 +389,5 @@ export class ModelServer {
   }
 }
 
-export const isClose = ({ type }: { readonly type: number }): boolean =>
-  type === OpCode.closeSession;
+export const isClose = ({ type, sessionId }: ModelTxn): boolean =>
+  type === OpCode.closeSession && sessionId === SESSION;

@@ -4,6 +4,7 @@
  * the steps that lead to it, and its successors are found by taking a step and undoing it.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { THRESHOLDS } from "../../../src/common/threshold.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
 import type { SessionBounds } from "./bounds.ts";
@@ -21,6 +22,10 @@ const GOALS = {
   "a confirmation names the session": ({ servers }: World) =>
     servers.some(({ downward }) =>
       downward.some((it) => it.type === "renewed" && it.expiring?.length),
+    ),
+  "too many sessions expire to be named": ({ servers }: World) =>
+    servers.some(({ downward }) =>
+      downward.some((it) => it.type === "renewed" && it.expiring === null),
     ),
   "a client is answered before its move": ({ connections }: World) =>
     connections.some(({ awaitsMove }) => awaitsMove),
@@ -52,6 +57,9 @@ interface State {
 /** No rule tells apart two times that are both this old. */
 const HORIZON_MS = TIMEOUT_MS + TICK_MS;
 
+/** It is lowered during each step, so that two sessions are too many for a confirmation. */
+const NAMED_SESSIONS = THRESHOLDS.get("named sessions")!;
+
 const RELEVANT = {
   // These are only for the log.
   heardAtMs: () => null,
@@ -78,11 +86,13 @@ export function sessionsModel(search: SessionSearch): Model<State> {
   });
 
   const attempt = (step: Step): void => {
+    NAMED_SESSIONS.value = NAMED_SESSIONS.loweredValue;
     try {
       take(world, step);
     } catch {
       world.ghost.require("NoComplaint", false);
     }
+    NAMED_SESSIONS.value = NAMED_SESSIONS.defaultValue;
   };
 
   const visit = ({ from, step }: State): void => {

@@ -40,6 +40,15 @@ const SEARCHES: readonly SessionSearch[] = [
   },
   {
     ...AT_FOLLOWER,
+    name: "two sessions",
+    hasLateTimers: true,
+    delays: "messages to the leader are not delayed",
+    lastsMs: TIMEOUT_MS + TICK_MS,
+    budget: { pings: 1, events: 1, bystanderPings: 1 },
+    goals: ["the session expires", "too many sessions expire to be named"],
+  },
+  {
+    ...AT_FOLLOWER,
     name: "responses",
     budget: { writes: 1 },
     goals: ["the session expires", "output waits for a lease"],

@@ -25,6 +25,7 @@ export const STEP_KINDS = {
   PreVote: "preVotes",
   Block: "blocks",
   Order: "orders",
+  BystanderPing: "bystanderPings",
 } as const satisfies Record<string, keyof Budget | null>;
 
 export type Step = readonly [kind: keyof typeof STEP_KINDS, detail: string, run: () => void];
@@ -149,6 +150,7 @@ function* leaderSteps(world: World): Generator<Step> {
   if (leader.hasQuorum) {
     const toggle = (): unknown => Object.assign(leader, { hasRoom: !leader.hasRoom });
     yield [leader.hasRoom ? "Block" : "Unblock", "the requests", toggle];
+    yield ["BystanderPing", "", () => leader.hearBystander()];
     yield* orders(world);
   }
 

@@ -1,9 +1,12 @@
-/** The settings and the messages of the searches `sessions`. They have a single session. */
+/** The settings and the messages of the searches `sessions`. */
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { WriteRequest } from "../../../src/server/sessions/upstream.ts";
 
 export const SESSION = 1n as SessionId;
+
+/** A second session, whose client is at a server outside the model. Only the leader hears of it. */
+export const BYSTANDER = 2n as SessionId;
 
 /** Time passes in steps of half a tick, and the session has the shortest timeout: two ticks. */
 export const STEP_MS = 1000;

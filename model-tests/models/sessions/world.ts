@@ -133,7 +133,7 @@ export class World {
 
       if (sender !== undefined && immediate.includes("upward")) {
         leader.receive(sender, sender.upward.shift()!);
-      } else if (leader.proposals.length > 0) {
+      } else if (leader.proposals.length > 0 && immediate.includes("commit")) {
         leader.commit();
       } else if (receiver !== undefined && immediate.includes("downward")) {
         receiver.receive(receiver.downward.shift()!);
