@@ -12,18 +12,19 @@ import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, resultFile } from "./paths.ts";
 import { hottestFunctions } from "./profile/hottest.ts";
 import { clock, Progress } from "./report/progress.ts";
-import { resultTables } from "./report/table.ts";
-import { BenchResult, OURS, thisMachine } from "./results.ts";
+import { rankedTable, resultTables } from "./report/table.ts";
+import { APACHE_TUNED, BenchResult, OURS, thisMachine } from "./results.ts";
 import { estimateSeconds, generatorCheck, generatorNote, runAll } from "./run.ts";
-import { type Scenario, selectScenarios } from "./scenarios.ts";
+import { type Scenario, scenariosOf, selectScenarios } from "./scenarios.ts";
 import { apacheSystems } from "./systems/apache.ts";
 import { type MeasuredSystem, zoetrope } from "./systems/system.ts";
+import { wideSurvey } from "./wide-survey.ts";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {
   if (!HAS_USAGE) say(`${NO_USAGE} So are the scenarios that are not steady loads.`);
 
-  const scenarios = selectScenarios(options.set, options.only).filter(
+  const scenarios = scenariosFor(options).filter(
     ({ kind }) => kind === "load" || (HAS_USAGE && !options.tls),
   );
   if (scenarios.length === 0) {
@@ -38,6 +39,7 @@ export async function measure(options: MeasureOptions): Promise<number> {
   const systems = systemsOf(options, profileDir);
   say(systems.map(({ name, title }) => `${name}: ${title}`).join("\n"));
   const seconds = estimateSeconds(scenarios, systems.length, options);
+  if (options.set === "wide") say(`To repeat these sizes, add --seed ${options.seed}.`);
   say(`This takes about ${clock(seconds)} minutes.`);
 
   const progress = new Progress(seconds);
@@ -46,6 +48,9 @@ export async function measure(options: MeasureOptions): Promise<number> {
 
   const names = systems.map(({ name }) => name);
   say(`\n${resultTables(scenarios, names, measurements)}`);
+  if (options.set === "wide" && names.length > 1) {
+    say(`\n${rankedTable(scenarios, names, measurements)}`);
+  }
   const note = generatorNote(measurements, OURS);
   if (note !== "") say(`\n${note}`);
   if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
@@ -53,6 +58,13 @@ export async function measure(options: MeasureOptions): Promise<number> {
   await writeResult(out, { date, machine: thisMachine(), systems, measurements }, scenarios);
   if (profileDir !== null) say(hottestFunctions(profileDir));
   return Number(process.exitCode ?? 0);
+}
+
+function scenariosFor({ set, only, seed }: MeasureOptions): readonly Scenario[] {
+  if (set !== "wide") return only.length === 0 ? scenariosOf(set) : selectScenarios(only);
+
+  const survey = wideSurvey(seed);
+  return only.length === 0 ? survey : selectScenarios(only, survey);
 }
 
 /** Writes the result as JSON to `out`, and as a page beside it. */
@@ -71,7 +83,7 @@ export async function writeResult(
 
 /** Our system, followed by those that `--peer` asks for, if any. */
 function systemsOf(
-  { peer, serverBuild, slowdown }: MeasureOptions,
+  { set, peer, serverBuild, slowdown }: MeasureOptions,
   profileDir: string | null,
 ): MeasuredSystem[] {
   const ours = zoetrope(CHECKOUT, {
@@ -81,7 +93,11 @@ function systemsOf(
     slowdown,
   });
   const other = systemOf({ peer });
-  return other.kind === "apache" ? [ours, ...apacheSystems(other)] : [ours];
+  if (other.kind !== "apache") return [ours];
+
+  // The survey has so many loads that it has time only for the faster Apache.
+  const peers = apacheSystems(other).filter(({ name }) => set !== "wide" || name === APACHE_TUNED);
+  return [ours, ...peers];
 }
 
 function say(line: string): void {

@@ -1,5 +1,6 @@
 /** The command line of `npm run bench`, and the options of each of its modes. */
 
+import { randomInt } from "node:crypto";
 import { Option } from "@commander-js/extra-typings";
 import { peerOption } from "../harness/processes/system.ts";
 import {
@@ -46,6 +47,9 @@ export interface RecordOptions {
 export interface MeasureOptions {
   readonly kind: "measure";
   readonly set: SetName;
+
+  /** Decides the sizes of the set "wide". */
+  readonly seed: number;
 
   /** Parts of scenario names; empty: all scenarios of the set. */
   readonly only: readonly string[];
@@ -94,12 +98,14 @@ export type BenchOptions =
   | { readonly kind: "publish"; readonly file: string };
 
 /** The options that need servers which the bench starts itself. */
-const OWN_SERVERS = ["set", "peer", "profile", "tls", "generatorCheck"];
+const OWN_SERVERS = ["set", "seed", "peer", "profile", "tls", "generatorCheck"];
 
 /** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
 
 const ROUNDS = 5;
+
+const MAX_SEED = 1_000_000;
 
 export const command = commandLine(
   "npm run bench --",
@@ -151,9 +157,12 @@ export const command = commandLine(
       "--set <name>",
       "the set of scenarios. standard (the default): the published table, 13 minutes for " +
         "each system. read-heavy: only its curves of throughput and latency. large: the " +
-        "figures of the sizing guide, with millions of znodes and watches",
+        "figures of the sizing guide, with millions of znodes and watches. wide: each kind of " +
+        "request on small and large inputs, beside the tuned Apache, sorted by the worst " +
+        "ratio, 30 minutes",
     ).choices(SETS),
   )
+  .option("--seed <n>", "with --set wide: repeats the sizes of an earlier survey", integer(0))
   .addOption(
     new Option(
       "--connect <servers>",
@@ -219,9 +228,11 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     return { kind: "compare", against, loads: [...new Set(loads)], minutes, ...common };
   }
 
-  const { peer, profile = false, tls = false, generatorCheck = false } = given;
+  const { profile = false, tls = false, generatorCheck = false } = given;
   const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
   const { set = "standard", rounds = ROUNDS, seconds } = given;
+  const { peer = set === "wide" ? "zookeeper" : undefined, seed = randomInt(MAX_SEED) } = given;
+  if (given.seed !== undefined && set !== "wide") throw new UsageError("--seed needs --set wide.");
 
   if (given.connect !== undefined) {
     return { kind: "connect", connectString: given.connect, only, rounds, seconds, out };
@@ -229,6 +240,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
   return {
     kind: "measure",
     set,
+    seed,
     only,
     peer,
     rounds,

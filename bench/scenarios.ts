@@ -14,8 +14,9 @@ import type { Work } from "./load/requests.ts";
  * - standard: everything that is published beside Apache ZooKeeper, and a failover.
  * - read-heavy: its curves, by share of reads and by offered load.
  * - large: the figures of the sizing guide.
+ * - wide: each kind of request on small and large inputs (wide-survey.ts).
  */
-export const SETS = ["standard", "read-heavy", "large"] as const;
+export const SETS = ["standard", "read-heavy", "large", "wide"] as const;
 export type SetName = (typeof SETS)[number];
 
 interface Common {
@@ -80,6 +81,10 @@ function readsText(readPercent: number): string {
   return `${readPercent}% reads`;
 }
 
+export function sizeText(bytes: number): string {
+  return bytes < 1000 ? `${bytes} B` : `${Number((bytes / 1000).toPrecision(3))} KB`;
+}
+
 export const RUN_SECONDS = 2;
 
 /**
@@ -88,9 +93,9 @@ export const RUN_SECONDS = 2;
  */
 export const LATENCY_LOAD = { ratePerSecond: 5000, seconds: 15 };
 
-type Clients = Pick<LoadScenario, "sessions" | "outstanding">;
+export type Clients = Pick<LoadScenario, "sessions" | "outstanding">;
 
-const PIPELINED: Clients = { sessions: 60, outstanding: 50 };
+export const PIPELINED: Clients = { sessions: 60, outstanding: 50 };
 export const ONE_AT_A_TIME: Clients = { sessions: 60, outstanding: 1 };
 const SINGLE_SESSION: Clients = { sessions: 1, outstanding: 1 };
 
@@ -116,6 +121,18 @@ const CHURN: LoadScenario = {
   title: "3 servers, 60 × connect, create, close",
   work: { kind: "churn", readPercent: 0, valueBytes: 100, nodes: 1000 },
 };
+
+/** A load of `mixed` with values as large as the state of a Solr cluster. */
+function withLargeValues(scenario: LoadScenario): LoadScenario {
+  const { name, title, work } = scenario;
+  const valueBytes = 40_000;
+  return {
+    ...scenario,
+    name: `${name}-40k`,
+    title: `${title}, ${sizeText(valueBytes)}`,
+    work: { ...work, valueBytes },
+  };
+}
 
 const READ_PERCENTS = [90, 100, 50, 0];
 const OFFERED_RATES = [1000, 5000, 10_000, 20_000, 40_000];
@@ -156,12 +173,13 @@ const BEFORE_FIXED_RATES = mixed(3, ONE_AT_A_TIME, 90);
 
 const READ_HEAVY = [...byShareOfReads(3, 60), BEFORE_FIXED_RATES, ...byOfferedLoad(3, 60)];
 
-const BY_SET: Readonly<Record<SetName, readonly Scenario[]>> = {
+const BY_SET: Readonly<Record<Exclude<SetName, "wide">, readonly Scenario[]>> = {
   "read-heavy": READ_HEAVY,
   standard: [
     ...READ_HEAVY,
     mixed(3, SINGLE_SESSION, 0),
     CHURN,
+    withLargeValues(mixed(3, PIPELINED, 90)),
     { ...event("idle-servers", 100, "3 idle servers"), isIdle: true },
     event("memory", 30, "Resident memory of a server with znodes of 100 B"),
     ownEvent("failover", 80, "kill -9 of the leader of 3"),
@@ -185,21 +203,23 @@ export const SCENARIOS: readonly Scenario[] = [
   ownEvent("bare-socket", 6, "A bare socket loop in Node: what reads cost the platform"),
 ];
 
+/** The scenarios of a set whose sizes are fixed. */
+export function scenariosOf(set: keyof typeof BY_SET): readonly Scenario[] {
+  return BY_SET[set];
+}
+
 /**
- * The scenarios of the set, unless `only` has entries. These are names, or parts of names, of
- * scenarios from all sets. A full name selects only that scenario.
+ * The scenarios that these names, or parts of names, select. A full name selects only that one.
  * @throws UsageError if an entry selects nothing
  */
-export function selectScenarios(set: SetName, only: readonly string[]): readonly Scenario[] {
-  if (only.length === 0) return BY_SET[set];
-
-  const names = SCENARIOS.map(({ name }) => name);
+export function selectScenarios(only: readonly string[], all = SCENARIOS): readonly Scenario[] {
+  const names = all.map(({ name }) => name);
   const unknown = only.find((part) => !names.some((name) => name.includes(part)));
   if (unknown !== undefined) {
     throw new UsageError(`No scenario has ${unknown} in its name. There are: ${names.join(", ")}.`);
   }
 
-  const selected = SCENARIOS.filter(({ name }) =>
+  const selected = all.filter(({ name }) =>
     only.some((part) => (names.includes(part) ? name === part : name.includes(part))),
   );
   const hasFixedRate = selected.some((it) => it.kind === "load" && it.ratePerSecond !== null);

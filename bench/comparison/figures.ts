@@ -144,6 +144,7 @@ export const FIGURES: readonly Figure[] = [
     tolerance: TOLERANCE_OF_SUSTAINED,
   },
   capacity("reads", "Throughput", "throughput, reads only"),
+  capacity("mixed-sizes", "Throughput", "throughput, values up to 300 KB"),
 
   latency("reads", 50),
   latency("reads", 99),

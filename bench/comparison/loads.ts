@@ -12,6 +12,14 @@ export const FIXED_RATE = 2000;
 
 const READ_HEAVY: Work = { kind: "mix", readPercent: 90, valueBytes: 1024, nodes: 1000 };
 
+const MIXED_SIZES: Work = {
+  ...READ_HEAVY,
+  root: "/bench-mixed-sizes",
+  valueBytes: 1000,
+  maxValueBytes: 300_000,
+  nodes: 100,
+};
+
 /** The load of the README's table: so many requests are in progress that no server is idle. */
 const SATURATING: TurnsLoad = {
   work: READ_HEAVY,
@@ -35,6 +43,10 @@ export const LOADS = {
   sustained: { ...SATURATING, rounds: 1, turnMs: 2500 },
 
   reads: { ...SATURATING, work: { ...READ_HEAVY, readPercent: 100 }, rounds: 20, turnMs: 50 },
+
+  // Large values take other ways through a server than small ones.
+  "mixed-sizes": { ...SATURATING, work: MIXED_SIZES, outstanding: 10, rounds: 12 },
+
   latency: { ...SATURATING, ratePerSecond: FIXED_RATE, rounds: 24, turnMs: 150 },
 
   // A saturated server has other work while it waits for a timer, its disk or a peer. So waiting
@@ -63,6 +75,7 @@ export const HEADLINE_LOADS: readonly LoadName[] = [
   "throughput",
   "sustained",
   "reads",
+  "mixed-sizes",
   "latency",
   "round-trip",
 ];

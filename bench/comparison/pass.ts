@@ -123,7 +123,9 @@ async function prepare(ensemble: Ensemble, loads: readonly LoadName[]): Promise<
   const { ports, pids } = ensemble;
 
   // Each preparation also creates the znodes that the mixes of getData and setData need.
-  const works = loads.map((name) => LOADS[name].work).filter(({ kind }) => kind !== "mix");
+  const works = loads
+    .map((name) => LOADS[name].work)
+    .filter(({ kind, root }) => kind !== "mix" || root !== undefined);
   for (const work of [UNREAD_NODES, ...works]) await runLoad({ kind: "prepare", ports, work });
 
   const followerPorts = (await ensemble.followers()).map(({ clientPort }) => clientPort);

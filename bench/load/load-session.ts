@@ -8,7 +8,7 @@
 import { connect, type Socket } from "node:net";
 import { connect as connectTls } from "node:tls";
 import { connectFrame, request } from "../../harness/wire/raw-client.ts";
-import { OpCode } from "../../src/common/protocol/opcodes.ts";
+import { OpCode, Xid } from "../../src/common/protocol/opcodes.ts";
 import { type Recorder, recordLatency } from "./latencies.ts";
 import type { RequestRing } from "./requests.ts";
 
@@ -81,6 +81,7 @@ export class LoadSession {
 
   /** Remaining bytes of the current reply. */
   #toSkip = 0;
+  #isWatchEvent = false;
 
   #isConnected = false;
 
@@ -209,7 +210,7 @@ export class LoadSession {
         const step = Math.min(this.#toSkip, bytes - at);
         this.#toSkip -= step;
         at += step;
-        if (this.#toSkip === 0) this.#completeReply(nowMs);
+        if (this.#toSkip === 0 && !this.#isWatchEvent) this.#completeReply(nowMs);
       } else if (this.#headerFill === 0 && bytes - at >= HEADER_BYTES) {
         // A whole header is read where it is.
         this.#beginReply(received, at, nowMs);
@@ -259,6 +260,10 @@ export class LoadSession {
     const xid = bytes.readInt32BE(at + XID_OFFSET);
     const err = bytes.readInt32BE(at + ERROR_OFFSET);
 
+    this.#toSkip = length + LENGTH_BYTES - HEADER_BYTES;
+    this.#isWatchEvent = xid === Xid.notification;
+    if (this.#isWatchEvent) return;
+
     // The xid of a request is its index in the ring, and replies must arrive in order.
     const expected = (this.#first + this.#answered) % this.#ring.length;
     if (xid !== expected) {
@@ -271,12 +276,11 @@ export class LoadSession {
       return;
     }
 
-    if (err !== 0) {
+    if (err !== (this.#ring.expectedError ?? 0)) {
       this.#tally.errors++;
       this.#tally.firstError ||= err;
     }
 
-    this.#toSkip = length + LENGTH_BYTES - HEADER_BYTES;
     if (this.#toSkip === 0) this.#completeReply(nowMs);
   }
 

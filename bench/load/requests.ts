@@ -6,6 +6,7 @@
  */
 
 import * as op from "../../harness/wire/raw-requests.ts";
+import { ErrorCode } from "../../src/common/protocol/error-codes.ts";
 import { JuteWriter } from "../../src/common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -13,15 +14,26 @@ import { Random } from "../../src/testing/random.ts";
 /** The parent of the znodes that are read and written. */
 export const ROOT = "/bench";
 
-/** The number of children of `PARENT_OF_MANY`. */
+/** The parent of the contenders' nodes. */
+export const LOCK = "/bench-lock";
+
+/** The default of `Work.children`. */
 const CHILDREN = 10_000;
-const PARENT_OF_MANY = "/bench-children";
+
 const PARENT_OF_EPHEMERALS = "/bench-ephemerals";
 
 /** A flag of a create request. */
 const EPHEMERAL = 1;
 
-const READS: readonly number[] = [OpCode.getData, OpCode.getChildren];
+const READS: readonly number[] = [
+  OpCode.getData,
+  OpCode.getChildren,
+  OpCode.exists,
+  OpCode.getACL,
+  OpCode.getAllChildrenNumber,
+  OpCode.getEphemerals,
+  OpCode.multiRead,
+];
 
 /**
  * Number of requests in a ring. Rings of small requests are longer, so that reads cover many
@@ -46,20 +58,47 @@ export interface Mix {
 /**
  * What the sessions send:
  * - mix: getData and setData.
- * - children: getChildren of a node with 10,000 children.
+ * - children, count: getChildren and getAllChildrenNumber of a node with many children.
  * - list: getChildren of `ROOT`.
  * - ephemerals: alternating create and delete.
  * - multi: a check and two setData in one request.
+ * - multiRead: three getData in one request.
+ * - failing-creates: creates that are answered with NODEEXISTS.
+ * - watch-then-set: alternating getData with a watch, and setData of that znode.
+ * - exists, getACL, setACL, sync, getEphemerals: that request.
+ * - lock: an operation is to wait for one common lock, and to release it.
  * - churn: an operation is a connection that opens a session, creates an ephemeral node and closes
  *   the session.
  */
-export type WorkKind = "mix" | "children" | "list" | "ephemerals" | "multi" | "churn";
+export type WorkKind =
+  | "mix"
+  | "children"
+  | "count"
+  | "list"
+  | "ephemerals"
+  | "multi"
+  | "multiRead"
+  | "failing-creates"
+  | "watch-then-set"
+  | "exists"
+  | "getACL"
+  | "setACL"
+  | "sync"
+  | "getEphemerals"
+  | "lock"
+  | "churn";
 
 /** The requests of a load. */
 export interface Work extends Mix {
   readonly kind: WorkKind;
 
-  /** The parent of znodes that somebody else has prepared, in place of `ROOT`. */
+  /** If given, the writes of a mix have sizes from `valueBytes` up to this one. */
+  readonly maxValueBytes?: number;
+
+  /** The number of children for the kinds "children" and "count". */
+  readonly children?: number;
+
+  /** The parent of the znodes, in place of `ROOT`. */
   readonly root?: string;
 }
 
@@ -71,6 +110,9 @@ export interface RequestRing {
 
   /** 1 for each frame that is a write. */
   readonly writes: Uint8Array;
+
+  /** The ErrorCode of the replies; default: OK. */
+  readonly expectedError?: number;
 }
 
 export function nodePath(index: number, root = ROOT): string {
@@ -83,10 +125,8 @@ export function hasRingPerSession(kind: WorkKind): boolean {
 }
 
 /** The requests of a session, in a pseudo-random order that depends only on its number. */
-export function ringOf(
-  { kind, readPercent, valueBytes, nodes, root }: Work,
-  session: number,
-): RequestRing {
+export function ringOf(work: Work, session: number): RequestRing {
+  const { kind, readPercent, valueBytes, maxValueBytes = valueBytes, nodes, root } = work;
   const random = new Random(session + 1);
   const data = dataOf(valueBytes);
   const anyPath = () => nodePath(random.below(nodes), root);
@@ -100,13 +140,22 @@ export function ringOf(
       // The reads are evenly distributed, so that short runs have the right percentage too.
       const isRead = (xid: number) =>
         Math.floor(((xid + 1) * readPercent) / 100) > Math.floor((xid * readPercent) / 100);
+
+      // Each doubling of the size is equally likely.
+      const longest = dataOf(maxValueBytes);
+      const anySize = () => valueBytes * (maxValueBytes / valueBytes) ** random.next();
+      const anyData = () => (maxValueBytes > valueBytes ? longest.subarray(0, anySize()) : data);
+
       return ring(length, (xid) =>
-        isRead(xid) ? op.getData(anyPath()) : op.setData(anyPath(), data),
+        isRead(xid) ? op.getData(anyPath()) : op.setData(anyPath(), anyData()),
       );
     }
 
     case "children":
-      return ring(MIN_IN_RING, () => op.getChildren(PARENT_OF_MANY));
+      return ring(MIN_IN_RING, () => op.getChildren(parentOfMany(work)));
+
+    case "count":
+      return ring(MIN_IN_RING, () => op.plain(OpCode.getAllChildrenNumber, parentOfMany(work)));
 
     case "list":
       return ring(MIN_IN_RING, () => op.getChildren(ROOT));
@@ -122,6 +171,40 @@ export function ringOf(
         op.multi([op.check(anyPath()), op.setData(anyPath(), data), op.setData(anyPath(), data)]),
       );
 
+    case "multiRead": {
+      const reads = () => [op.getData(anyPath()), op.getData(anyPath()), op.getData(anyPath())];
+      return ring(MIXED_IN_RING, () => op.multi(reads(), OpCode.multiRead));
+    }
+
+    case "failing-creates": {
+      const creates = ring(writesInRing(valueBytes), () => op.create(anyPath(), { data }));
+      return { ...creates, expectedError: ErrorCode.NODEEXISTS };
+    }
+
+    case "watch-then-set":
+      return ring(2 * MIN_IN_RING, (xid) => {
+        const path = nodePath((xid >> 1) % nodes, root);
+        return xid % 2 === 0 ? op.getData(path, true) : op.setData(path, data);
+      });
+
+    case "exists":
+      return ring(READS_IN_RING, () => op.exists(anyPath()));
+
+    case "getACL":
+      return ring(READS_IN_RING, () => op.getAcl(anyPath()));
+
+    case "setACL":
+      return ring(MIXED_IN_RING, () => op.setAcl(anyPath(), op.OPEN));
+
+    case "sync":
+      return ring(MIN_IN_RING, () => op.sync(anyPath()));
+
+    case "getEphemerals":
+      return ring(MIN_IN_RING, () => op.plain(OpCode.getEphemerals, "/"));
+
+    case "lock":
+      throw new Error("The requests for a lock depend on the replies, so they have no ring.");
+
     case "churn":
       return ring(1, () =>
         op.create(`${PARENT_OF_EPHEMERALS}/visitor-${session}`, { data, flags: EPHEMERAL }),
@@ -135,21 +218,28 @@ export function ringOf(
  */
 export function preparationOf(work: Work): RequestRing[] {
   const rings = [preparingRing(work), valuesRing(work)];
-  if (work.kind === "children") rings.push(parentRing(PARENT_OF_MANY, CHILDREN));
+  if (work.kind === "children" || work.kind === "count") {
+    rings.push(parentRing(parentOfMany(work), work.children ?? CHILDREN));
+  }
+  if (work.kind === "lock") rings.push(parentRing(LOCK));
   if (hasRingPerSession(work.kind)) rings.push(parentRing(PARENT_OF_EPHEMERALS));
   return rings;
 }
 
+function parentOfMany({ children = CHILDREN }: Work): string {
+  return `/bench-${children}-children`;
+}
+
 /** Creates `ROOT` and its children. */
-function preparingRing({ valueBytes, nodes }: Mix): RequestRing {
+function preparingRing({ valueBytes, nodes, root = ROOT }: Work): RequestRing {
   const data = dataOf(valueBytes);
-  return ring(nodes + 1, (xid) => op.create(xid === 0 ? ROOT : nodePath(xid - 1), { data }));
+  return ring(nodes + 1, (xid) => op.create(xid === 0 ? root : nodePath(xid - 1, root), { data }));
 }
 
 /** One write of each znode. */
-export function valuesRing({ valueBytes, nodes }: Mix): RequestRing {
+export function valuesRing({ valueBytes, nodes, root }: Work): RequestRing {
   const data = dataOf(valueBytes);
-  return ring(nodes, (xid) => op.setData(nodePath(xid), data));
+  return ring(nodes, (xid) => op.setData(nodePath(xid, root), data));
 }
 
 /** Creates a znode and this many children of it. */

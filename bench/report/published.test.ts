@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { APACHE, APACHE_TUNED, type BenchResult, type Measurement, OURS } from "../results.ts";
-import { selectScenarios } from "../scenarios.ts";
+import { scenariosOf } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { publishedTables, shippedNodeVersion } from "./published.ts";
 
@@ -14,7 +14,7 @@ const FIGURES = [
 ].map((name) => ({ name, value: 1, unit: "" as const }));
 
 function measurementsOf(system: string): Measurement[] {
-  return selectScenarios("standard", []).flatMap(({ kind, name: scenario }): Measurement[] => {
+  return scenariosOf("standard").flatMap(({ kind, name: scenario }): Measurement[] => {
     if (kind === "event") return [eventMeasurement(scenario, system, FIGURES)];
 
     const warmUp = { scenario, system, seconds: 9, rates: [10, 20, 20], isComplete: true };

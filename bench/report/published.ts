@@ -69,6 +69,7 @@ function ofEvent(what: string, scenario: string, unit: Unit, name: string): Row 
 const HEADLINES: readonly Row[] = [
   underLoad("90 % reads, pipelined", "3-60x50-r90"),
   underLoad("writes, pipelined", "3-60x50-r0"),
+  underLoad("90 % reads, pipelined, 40 KB values", "3-60x50-r90-40k"),
   underLoad("90 % reads, one at a time", "3-60x1-r90"),
   ...latencies(5000),
   ofEvent("memory, 1 million znodes of 100 B", "memory", "bytes", "1,000,000 znodes, in use"),
@@ -96,8 +97,8 @@ const NOISE = 1.15;
 
 /** What a reader must know of the README's rows. The home page of the site shows it too. */
 const SHORT_CAPTION = `\
-The loads use 60 sessions and 1 KB values. "Pipelined" means 50 outstanding requests per session.
-Memory is measured on a standalone server, with a small heap for the tuned Apache.
+The loads use 60 sessions and, unless stated, 1 KB values. "Pipelined" means 50 outstanding requests
+per session. Memory is measured on a standalone server, with a small heap for the tuned Apache.
 `;
 
 const CAPTION = `\

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { SCENARIOS, selectScenarios } from "../scenarios.ts";
+import { SCENARIOS, scenariosOf, selectScenarios } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { resultPage } from "./page.tsx";
 import { resultTables } from "./table.ts";
 
-const scenarios = selectScenarios("standard", []);
+const scenarios = scenariosOf("standard");
 const loads = scenarios.filter(({ kind }) => kind === "load").map(({ name }) => name);
 const measurements = [
   ...loads.flatMap((name) => [
@@ -79,5 +79,5 @@ test("a misspelt scenario is refused, also beside a right one", () => {
 });
 
 function namesOf(...only: string[]): string[] {
-  return selectScenarios("standard", only).map(({ name }) => name);
+  return selectScenarios(only).map(({ name }) => name);
 }

@@ -89,6 +89,27 @@ function loadTable(
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
 }
 
+/** The rates of all loads, beginning with the one in which the first system compares worst. */
+export function rankedTable(
+  scenarios: readonly Scenario[],
+  systems: readonly string[],
+  all: readonly Measurement[],
+): string {
+  const measured = scenarios.flatMap(({ name, title }) => {
+    const runs = systems.map((system) => loadsOf(all, name, system));
+    if (runs.some((own) => own.length === 0)) return [];
+
+    const rates = runs.map((own) => median(own.map((run) => run.operationsPerSecond)));
+    return { title, rates, ratio: rates[0]! / Math.max(...rates.slice(1)) };
+  });
+
+  const rows = measured
+    .sort((one, other) => one.ratio - other.ratio)
+    .map(({ title, rates, ratio }) => [title, ...rates.map(thousands), `${ratio.toFixed(2)} ×`]);
+  const head = ["ops/s, worst ratio first", ...systems, "ratio"];
+  return formatTable([head, ...rows], { right: head.map((_, i) => i).slice(1) }).join("\n");
+}
+
 /** The runs of one load scenario on one system. */
 export function loadsOf(
   all: readonly Measurement[],

@@ -25,6 +25,11 @@ const CATALOGUE = {
     headline: "Throughput",
     cause: PLANTED,
   },
+  "large-values": {
+    what: "more CPU time for each read of more than 8 KB",
+    headline: "Throughput",
+    cause: PLANTED,
+  },
   garbage: { what: "each read leaves garbage", headline: "Throughput" },
   background: {
     what: "another thread of each server uses the CPU",

@@ -14,6 +14,7 @@ import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { NodeDisk } from "../../src/host/disk/disk.ts";
 import { Reads } from "../../src/server/requests/read/reads.ts";
 import { Server } from "../../src/server/server.ts";
+import { DataTree } from "../../src/server/tree/data-tree.ts";
 import { Database } from "../../src/server/tree/database.ts";
 import type { SlowdownName } from "./catalogue.ts";
 
@@ -33,6 +34,11 @@ const PLANTS: Readonly<Record<SlowdownName, () => void>> = {
       "answer",
       everyNth(100, () => block(1)),
     ),
+
+  "large-values": () =>
+    after(DataTree.prototype, "hasLongData", (tree, [node]) => {
+      if (tree.dataLength(node) > 8192) work(20_000);
+    }),
 
   garbage: () => {
     // Garbage that dies young is nearly free, so each piece is kept for a while.

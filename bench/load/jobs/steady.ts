@@ -9,6 +9,7 @@ import { max, range } from "d3-array";
 import { sleep } from "../../../harness/processes/until.ts";
 import { latenciesOf } from "../latencies.ts";
 import { LoadSession, type Tally } from "../load-session.ts";
+import { LockContender } from "../lock-contender.ts";
 import { Pacer } from "../pacer.ts";
 import { cpuSeconds, residentBytes } from "../process-usage.ts";
 import type { RequestRing } from "../requests.ts";
@@ -77,9 +78,9 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   const { pids, ratePerSecond, warmUpMs, windowMs } = job;
   const tally = newTally();
 
-  // With "churn", clients open a new session for each operation instead of keeping one.
-  const sessions = job.work.kind === "churn" ? [] : await openAll(job, tally);
-  const clients = job.work.kind === "churn" ? shortSessions(job, tally) : sessions;
+  const special = specialClients(job, tally);
+  const sessions = special === null ? await openAll(job, tally) : [];
+  const clients = special ?? sessions;
   for (const client of clients) client.onFailure(context.fail);
 
   const pacer = ratePerSecond === null ? null : new Pacer(sessions, ratePerSecond, ++runs);
@@ -126,11 +127,19 @@ export async function load(job: LoadJob, context: JobContext): Promise<LoadOutco
   };
 }
 
-function shortSessions({ ports, work, sessions }: LoadJob, tally: Tally): ShortSessions[] {
-  return Array.from(
-    { length: sessions },
-    (_, i) => new ShortSessions(ports[i % ports.length]!, ringOf(work, i).bytes, tally),
-  );
+/** The clients for a kind of work that is more than a ring of requests; null for other kinds. */
+function specialClients(
+  { ports, work, sessions, tls = false }: LoadJob,
+  tally: Tally,
+): (ShortSessions | LockContender)[] | null {
+  if (work.kind !== "churn" && work.kind !== "lock") return null;
+
+  return range(sessions).map((i) => {
+    const port = ports[i % ports.length]!;
+    return work.kind === "lock"
+      ? new LockContender(port, tls, tally)
+      : new ShortSessions(port, ringOf(work, i).bytes, tally);
+  });
 }
 
 /**
