@@ -1,12 +1,11 @@
 /**
- * Finds uses after free in a simulated server. The server reuses three kinds of memory: received
- * chunks, the slabs in which it writes to sockets, and the entries (serialized txns) of its
- * committed log. Here each is overwritten as soon as it must not be read any more, so that code
- * that still reads it gets invalid data. Production reuses the memory only later, which could hide
- * such errors.
+ * Finds uses after free in a simulated server. The server reuses received chunks, the slabs of its
+ * pool, and within those the entries (serialized txns) of its committed log. Here each is
+ * overwritten as soon as it must not be read any more, so that code that still reads it gets
+ * invalid data. Production reuses the memory only later, which could hide such errors.
  */
 import type { Zxid } from "../spec/vocabulary.ts";
-import type { Slab } from "../src/common/io/slab.ts";
+import { type Slab, slabPool } from "../src/common/io/slab.ts";
 import { EntryMemory } from "../src/server/replication/replica/entry-memory.ts";
 import type { VirtualClock } from "../src/testing/host/clock.ts";
 import type { MemoryRules, SocketWrites } from "../src/testing/host/sim-host.ts";
@@ -15,12 +14,12 @@ import type { Random } from "../src/testing/random.ts";
 /** A byte that occurs in no request of the tests. */
 const POISON = 0xa5;
 
-/** Every entry has its own memory, which is overwritten as soon as it may be reused. */
+/** Each entry is overwritten when it is removed, even if others in its slab are still needed. */
 export class PoisonedEntryMemory extends EntryMemory {
   #inUse: { readonly zxid: Zxid; readonly entry: Buffer }[] = [];
 
   override keep(zxid: Zxid, entry: Buffer): Buffer {
-    const kept = Buffer.from(entry);
+    const kept = super.keep(zxid, entry);
     this.#inUse.push({ zxid, entry: kept });
     return kept;
   }
@@ -30,11 +29,13 @@ export class PoisonedEntryMemory extends EntryMemory {
       if (zxid <= upTo) entry.fill(POISON);
     }
     this.#inUse = this.#inUse.filter(({ zxid }) => zxid > upTo);
+    super.forget(upTo);
   }
 
   /** Current holders of an entry may keep it. */
   override abandon(): void {
     this.#inUse = [];
+    super.abandon();
   }
 }
 
@@ -75,10 +76,7 @@ class LateWrites implements SocketWrites {
   flush(): void {
     for (const { bytes, slab } of this.#waiting.splice(0)) {
       this.#taken(bytes);
-      if (slab === null) continue;
-
-      slab.memory.fill(POISON);
-      slab.release();
+      slab?.release();
     }
   }
 }
@@ -91,6 +89,7 @@ const MAX_LATE_MS = 5;
  * The rules for a simulated host. With `late`, its kernel accepts some writes only after a delay.
  */
 export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
+  slabPool.poison = POISON;
   return {
     created: (server) => {
       Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() });

@@ -285,7 +285,7 @@ class OverwrittenSlab extends Slab {
   releases = 0;
 
   constructor(bytes: number) {
-    super(bytes, [], 0);
+    super(bytes, () => {});
   }
 
   override readonly release = (): void => {

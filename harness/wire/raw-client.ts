@@ -16,6 +16,8 @@ import type { RawRequest } from "./raw-requests.ts";
 
 const CHUNK_BYTES = 65_536;
 
+const MAX_FRAME_BYTES = 0x7fffffff;
+
 /** The header of a reply or a watch event, and its undecoded record. */
 export interface Reply {
   readonly xid: number;
@@ -46,7 +48,7 @@ export class RawClient {
 
   protected nextXid = 1;
   readonly #write: (bytes: Buffer) => void;
-  readonly #decoder = new FrameDecoder(0x7fffffff);
+  #decoder = new FrameDecoder(MAX_FRAME_BYTES);
 
   /** True from `connect` until its answer has been read. */
   #awaitsConnectResponse = false;
@@ -138,7 +140,9 @@ export class RawClient {
     if (decoder.next()) return decoder.bytes.subarray(decoder.start, decoder.end);
 
     // Otherwise each of thousands of idle connections would keep its last chunk in memory.
-    if (decoder.pendingBytes === 0) decoder.copyUnread();
+    const isBetweenFrames = decoder.pendingBytes === 0 && decoder.awaitedFrameBytes === 0;
+    if (isBetweenFrames && decoder.bytes.length > 0)
+      this.#decoder = new FrameDecoder(MAX_FRAME_BYTES);
     return null;
   }
 }

@@ -44,6 +44,7 @@ import { LateHeartbeats } from "./net/late-heartbeats.ts";
 import { Sockets } from "./net/sockets.ts";
 import { ACCEPT_SLICE_MS } from "./net/transport.ts";
 import { recordedServer } from "./recording/recorder.ts";
+import { manageSlabPool } from "./reusable-memory.ts";
 import { transportsFor } from "./transports.ts";
 
 /** A server that runs in this process. */
@@ -347,6 +348,7 @@ class ServerHost {
       warnWhileNotServing(this.#server.view, this.#logger),
       warnOfLowMemory(this.#server.view, this.#logger),
       logPauses(this.#logger),
+      manageSlabPool(config.clientMemoryBytes),
     ];
     this.#closers.push(onProgress(this.#lateHeartbeats.announce));
     if (config.kerberos !== null) {

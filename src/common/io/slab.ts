@@ -1,56 +1,169 @@
 /**
- * Reusable memory for bytes that are being sent. Allocating 64 KB per turn and connection would
- * cost page faults, cache misses and garbage collections, which together take longer than all other
- * work for a small request.
+ * Reusable memory for bytes that pass through a server: requests, responses, packets and txns.
+ *
+ * A new Buffer costs page faults and cache misses. It also lies outside V8's heap, and V8 answers a
+ * growth of such memory with full garbage collections. Together, these take longer than all other
+ * work for a request.
  */
+import { assert } from "../assert.ts";
+
+/** The sizes of slabs begin here. There are four in each doubling, so at most a fifth is unused. */
+const MIN_SLAB_BYTES = 256;
+const CLASSES_PER_DOUBLING = 4;
 
 /** Smaller slabs are cut from Node's shared buffer pool; larger ones get memory of their own. */
 const SHARED_BELOW_BYTES = 4096;
 
-/** A block of memory that returns to its pool when it is released. */
+/** `keep` copies bytes that fill less of their slab than this, because they would waste the rest. */
+const MIN_HELD_SHARE = 0.75;
+
+/**
+ * A block of memory that returns to its pool when its last holder has released it. A slab that is
+ * never released is garbage-collected. Bytes that another holder may read must not be overwritten.
+ */
 export class Slab {
   readonly memory: Buffer;
+
   /** A view of the same bytes as `memory`. */
   readonly view: DataView;
-  /**
-   * The holder calls this once, when the bytes are not needed any more. A slab that is never
-   * released is garbage-collected.
-   */
+
+  /** Each holder calls this once, when it does not need the bytes any more. */
   readonly release: () => void;
 
-  /** `free` is the pool's list. A released slab joins it, unless it has `maxFree` slabs already. */
-  constructor(bytes: number, free: Slab[], maxFree: number) {
+  /** How often the slab has become free. While this is unchanged, it has the same content. */
+  generation = 0;
+
+  #holders = 0;
+
+  constructor(bytes: number, freed: (slab: Slab) => void) {
     this.memory =
       bytes < SHARED_BELOW_BYTES ? Buffer.allocUnsafe(bytes) : Buffer.allocUnsafeSlow(bytes);
     this.view = new DataView(this.memory.buffer, this.memory.byteOffset, bytes);
 
     this.release = () => {
-      if (free.length < maxFree) free.push(this);
+      assert(this.#holders > 0, "Each holder releases reusable memory only once.");
+      if (--this.#holders > 0) return;
+
+      this.generation++;
+      freed(this);
     };
+  }
+
+  /** Adds a holder. */
+  hold(): this {
+    this.#holders++;
+    return this;
   }
 }
 
-/** Hands out slabs of one size, and keeps released ones for reuse. */
+/** Bytes that stay valid until their slab is released. */
+export interface HeldBytes {
+  readonly bytes: Buffer;
+  readonly slab: Slab;
+}
+
+/** The free slabs of one size. */
+interface SizeClass {
+  /** The slab that was released last is at the end. */
+  readonly free: Slab[];
+
+  /** So many slabs at the start of the list have been free since the last `trim`. */
+  unused: number;
+}
+
 export class SlabPool {
-  readonly slabBytes: number;
-  readonly #maxFree: number;
-  readonly #free: Slab[] = [];
+  /** The most memory that free slabs may take. Others are left to the garbage collector. */
+  limitBytes = 8 * 2 ** 20;
 
-  /** The pool keeps at most `maxFree` released slabs; more are left to the garbage collector. */
-  constructor(slabBytes: number, maxFree: number) {
-    this.slabBytes = slabBytes;
-    this.#maxFree = maxFree;
+  /** The memory of the free slabs. */
+  freeBytes = 0;
+
+  /** For tests: the byte with which a slab is overwritten when it becomes free. */
+  poison: number | null = null;
+
+  readonly #classes: SizeClass[] = [];
+
+  /** The slabs that have memory of their own. */
+  readonly #slabOf = new WeakMap<ArrayBufferLike, Slab>();
+
+  /** Returns a slab of at least this size, with arbitrary content. The caller is its holder. */
+  take(bytes: number): Slab {
+    const index = classOf(bytes);
+    const sizeClass = this.#classAt(index);
+
+    // The slab that was released last is most likely still in a CPU cache.
+    const slab = sizeClass.free.pop();
+    if (slab === undefined) return this.#allocate(sizeOf(index)).hold();
+
+    sizeClass.unused = Math.min(sizeClass.unused, sizeClass.free.length);
+    this.freeBytes -= slab.memory.length;
+    return slab.hold();
   }
 
-  /** Returns the slab released last, which is most likely still in a CPU cache. */
-  take(): Slab {
-    return this.#free.pop() ?? new Slab(this.slabBytes, this.#free, this.#maxFree);
+  /** Keeps bytes that are valid now. If they fill most of a slab, that is held; else it copies. */
+  keep(bytes: Buffer): HeldBytes {
+    const found = bytes.length < SHARED_BELOW_BYTES ? undefined : this.#slabOf.get(bytes.buffer);
+    if (found !== undefined && bytes.length >= MIN_HELD_SHARE * found.memory.length) {
+      return { bytes, slab: found.hold() };
+    }
+
+    const slab = this.take(bytes.length);
+    slab.memory.set(bytes);
+    return { bytes: slab.memory.subarray(0, bytes.length), slab };
   }
 
-  /** Number of free slabs. */
-  get freeCount(): number {
-    return this.#free.length;
+  /** Gives up the slabs that nobody has needed since the last call. */
+  trim(): void {
+    for (const sizeClass of this.#classes) {
+      for (const { memory } of sizeClass.free.splice(0, sizeClass.unused)) {
+        this.freeBytes -= memory.length;
+      }
+      sizeClass.unused = sizeClass.free.length;
+    }
   }
+
+  /** Gives up all free slabs. */
+  clear(): void {
+    this.#classes.length = 0;
+    this.freeBytes = 0;
+  }
+
+  #classAt(index: number): SizeClass {
+    while (this.#classes.length <= index) this.#classes.push({ free: [], unused: 0 });
+    return this.#classes[index]!;
+  }
+
+  #allocate(bytes: number): Slab {
+    const slab = new Slab(bytes, this.#freed);
+    if (bytes >= SHARED_BELOW_BYTES) this.#slabOf.set(slab.memory.buffer, slab);
+    return slab;
+  }
+
+  readonly #freed = (slab: Slab): void => {
+    const { length } = slab.memory;
+    if (this.poison !== null) slab.memory.fill(this.poison);
+    if (this.freeBytes + length > this.limitBytes) return;
+
+    this.#classAt(classOf(length)).free.push(slab);
+    this.freeBytes += length;
+  };
+}
+
+/** The pool of this process. Which slab it hands out has no influence on what a server does. */
+export const slabPool = new SlabPool();
+
+/** The number of the smallest size class with room for so many bytes. */
+function classOf(bytes: number): number {
+  if (bytes <= MIN_SLAB_BYTES) return 0;
+
+  const doublings = Math.clz32(MIN_SLAB_BYTES) - Math.clz32(bytes - 1);
+  const smaller = MIN_SLAB_BYTES * 2 ** doublings;
+  return CLASSES_PER_DOUBLING * doublings + Math.ceil(CLASSES_PER_DOUBLING * (bytes / smaller - 1));
+}
+
+function sizeOf(index: number): number {
+  const smaller = MIN_SLAB_BYTES * 2 ** Math.floor(index / CLASSES_PER_DOUBLING);
+  return smaller + (smaller / CLASSES_PER_DOUBLING) * (index % CLASSES_PER_DOUBLING);
 }
 
 /**

@@ -133,13 +133,13 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
   const zeros = Buffer.alloc(16 * 2 ** 20);
   host.write(socket, zeros, null);
 
-  const pool = new SlabPool(65_536, 1000);
+  const pool = new SlabPool();
   const texts = Array.from({ length: 500 }, (_, i) => `message ${i};`);
   for (const text of texts) {
-    const slab = pool.take();
+    const slab = pool.take(65_536);
     host.write(socket, slab.memory.subarray(0, slab.memory.write(text)), slab);
   }
-  expect(pool.freeCount).toBe(1);
+  expect(pool.freeBytes).toBe(65_536);
 
   const expected = texts.join("");
   const received: Buffer[] = [];

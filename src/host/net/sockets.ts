@@ -361,9 +361,14 @@ export class Sockets {
       }
     } else {
       socket.write(bytes);
-      // The kernel nearly always accepts the data at once. Otherwise the slab is left to the
-      // garbage collector: a callback for each write would make all writes slower.
-      if (socket.writableLength === 0 || (socket as HostSocket).copiesOnWrite) slab.release();
+
+      // The kernel usually accepts the data at once, and a callback for each write would make all
+      // writes slower.
+      if (socket.writableLength === 0 || (socket as HostSocket).copiesOnWrite) {
+        slab.release();
+      } else {
+        socket.write(NOTHING, slab.release);
+      }
     }
   }
 

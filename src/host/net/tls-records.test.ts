@@ -34,7 +34,7 @@ const FRAME = fc.record({
 });
 
 test("however frames are grouped into writes, the last record has only bytes of the last frame", async () => {
-  const pool = new SlabPool(2 ** 20, 1);
+  const pool = Object.assign(new SlabPool(), { poison: 0xff });
 
   await fc.assert(
     fc.asyncProperty(fc.array(FRAME, { minLength: 1, maxLength: 12 }), async (plans) => {
@@ -46,9 +46,9 @@ test("however frames are grouped into writes, the last record has only bytes of 
 
       let written = 0;
       const writeUpTo = (end: number, { usesSlab }: { usesSlab: boolean }): void => {
-        const bytes = Buffer.from(all.subarray(written, end));
-        writer.write(bytes, usesSlab ? pool.take() : null);
-        if (usesSlab) bytes.fill(0xff);
+        const part = all.subarray(written, end);
+        const slab = usesSlab ? pool.take(Math.max(part.length, 20_000)) : null;
+        writer.write(slab?.memory.subarray(0, part.copy(slab.memory)) ?? part, slab);
         written = end;
       };
 
@@ -71,7 +71,7 @@ test("a thousand answers need only two writes", async () => {
   const socket = slowSocket(records);
 
   const answers = Buffer.concat(Array(1000).fill(frameOf(16, 0)));
-  new RecordWriter(socket).write(answers, new SlabPool(answers.length, 1).take());
+  new RecordWriter(socket).write(answers, new SlabPool().take(answers.length));
   await new Promise((resolve) => socket.end(resolve));
 
   expect(records.map(({ length }) => length)).toEqual([999 * 20, 20]);

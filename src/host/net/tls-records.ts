@@ -15,6 +15,9 @@ import type { Slab } from "../../common/io/slab.ts";
 /** The most that one record can hold (RFC 8446, section 5.1). */
 const RECORD_BYTES = 16_384;
 
+/** Longer output may be a value that many clients read. */
+const MAX_UNSHARED_BYTES = 96 * 1024;
+
 const LENGTH_PREFIX_BYTES = 4;
 
 /** All output for one client goes through this. */
@@ -32,26 +35,29 @@ export class RecordWriter {
   /** @param slab the reusable memory that holds `bytes`; null if they never change */
   write(bytes: Buffer, slab: Slab | null): void {
     const lastFrameAt = this.#findLastFrame(bytes);
+    const isShared = slab === null || bytes.length > MAX_UNSHARED_BYTES;
 
     for (const part of [bytes.subarray(0, lastFrameAt), bytes.subarray(lastFrameAt)]) {
-      if (slab === null) {
-        this.#writeShared(part);
-      } else if (part.length > 0) {
-        // A write that must wait is encrypted only later, when the slab has been reused.
-        const mustWait = this.#socket.writableLength > 0;
-        this.#socket.write(mustWait ? Buffer.from(part) : part);
+      // Node encrypts a write as a whole. With one record at a time, a crowd that reads the same
+      // long value shares its memory, and needs only 16 KiB more for each client.
+      const step = isShared ? RECORD_BYTES : part.length;
+      for (let at = 0; at < part.length; at += step) {
+        this.#writePiece(part.subarray(at, at + step), slab, isShared);
       }
     }
     slab?.release();
   }
 
-  /**
-   * Has the bytes encrypted one record at a time. So a crowd that reads the same long value shares
-   * its memory, and needs only 16 KiB more for each client.
-   */
-  #writeShared(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length; at += RECORD_BYTES) {
-      this.#socket.write(bytes.subarray(at, at + RECORD_BYTES));
+  #writePiece(piece: Buffer, slab: Slab | null, isShared: boolean): void {
+    const socket = this.#socket;
+
+    // A write that must wait is encrypted only later. A few bytes must not hold a slab so long.
+    if (slab === null || socket.writableLength === 0) {
+      socket.write(piece);
+    } else if (isShared || piece.length > slab.memory.length / 2) {
+      socket.write(piece, slab.hold().release);
+    } else {
+      socket.write(Buffer.from(piece));
     }
   }
 

@@ -215,6 +215,7 @@ export class Requests implements Executor {
       this.#push(connection, request);
     } else {
       this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+      request.dropRecord();
     }
   }
 
@@ -256,6 +257,7 @@ export class Requests implements Executor {
 
       const { xid, op, bytes, start, end, receivedMs } = head;
       this.#answer(connection, xid, op, bytes, start, end, receivedMs);
+      head.dropRecord();
 
       if (connection.isOverflowing) {
         this.#connections.disconnect(
@@ -329,6 +331,7 @@ export class Requests implements Executor {
 
     this.nowMs = this.#options.environment.monotonicMs();
     this.#shift(connection);
+    head.dropRecord();
 
     // The client is connected to another server now, so it gets no answer here.
     if (saysSessionMoved(txn)) {

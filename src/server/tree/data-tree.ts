@@ -8,6 +8,7 @@
  */
 
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
+import { type Slab, slabPool } from "../../common/io/slab.ts";
 import { reportProgress } from "../../common/progress.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { threshold } from "../../common/threshold.ts";
@@ -88,6 +89,13 @@ const LONG_ANSWER_BYTES = threshold("long list", 96 * 1024, 10);
  */
 const MAX_SHARED_NODES = 400;
 
+/** A copy of a node's data, which is there for as long as its slab has this generation. */
+interface SharedData {
+  readonly slab: WeakRef<Slab>;
+  readonly generation: number;
+  readonly length: number;
+}
+
 /** A read-only view of the znodes. */
 export class DataTree {
   /** Prefetches nodes for callers that know several upcoming reads. */
@@ -106,8 +114,8 @@ export class DataTree {
    */
   #list: WeakRef<Buffer> | null = null;
 
-  /** The results of `sharedData`. Each is kept alive only by the output that contains it. */
-  readonly #sharedData = new Map<Znode, WeakRef<Buffer>>();
+  /** The results of `sharedData`. Each is held only by the output that contains it. */
+  readonly #sharedData = new Map<Znode, SharedData>();
 
   /** @param extendedTypes whether an owner whose top byte is 0xff is a TTL, and not a session */
   constructor(store: ZnodeStore, acls: AclCache, extendedTypes: boolean) {
@@ -400,24 +408,30 @@ export class DataTree {
   }
 
   /**
-   * A copy of the node's data. The caller must not change it, because clients that read the same
-   * data get the same memory.
+   * A slab that begins with a copy of the node's data. The caller must release it, and must not
+   * change it, because clients that read the same data get the same slab.
    */
-  sharedData(node: Znode): Buffer {
-    // Comparing takes little time beside sending, and no edit of the tree has to know of the copy.
-    const known = this.#sharedData.get(node)?.deref();
-    if (known !== undefined && this.#hasData(node, known)) return known;
+  sharedData(node: Znode): Slab {
+    const length = this.dataLength(node);
+    const known = this.#sharedData.get(node);
+    const held = known?.length === length ? known.slab.deref() : undefined;
 
-    const copy = this.#store.data(node)!;
+    // Comparing takes little time beside sending, and no edit of the tree has to know of the copy.
+    const isIntact = held !== undefined && held.generation === known?.generation;
+    if (isIntact && this.#hasData(node, held.memory)) return held.hold();
+
+    const slab = slabPool.take(length);
+    this.#store.copyData(node, slab.memory, 0);
+
     if (this.#sharedData.size >= MAX_SHARED_NODES) this.#sharedData.clear();
-    this.#sharedData.set(node, new WeakRef(copy));
-    return copy;
+    this.#sharedData.set(node, { slab: new WeakRef(slab), generation: slab.generation, length });
+    return slab;
   }
 
-  #hasData(node: Znode, data: Buffer): boolean {
-    let isSame = data.length === this.dataLength(node);
+  #hasData(node: Znode, copy: Buffer): boolean {
+    let isSame = true;
     this.#store.forEachPart(node, (bytes, from, to, offset) => {
-      isSame &&= data.compare(bytes, from, to, offset, offset + to - from) === 0;
+      isSame &&= copy.compare(bytes, from, to, offset, offset + to - from) === 0;
     });
     return isSame;
   }

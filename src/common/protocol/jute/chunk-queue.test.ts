@@ -1,7 +1,10 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 import { cut, cutsArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
+import { slabPool } from "../../io/slab.ts";
 import { ChunkQueue } from "./chunk-queue.ts";
+
+slabPool.poison = 0xa5;
 
 function taken(queue: ChunkQueue): string {
   return queue.bytes.toString("latin1", queue.start, queue.end);
@@ -20,7 +23,7 @@ test("bytes are returned in order, whatever sizes are requested", () => {
       out += queue.takeRest().toString("latin1");
       expect(out).toBe(Buffer.from(bytes).toString("latin1"));
       expect(queue.length).toBe(0);
-      expect(queue.chunks).toBe(0);
+      expect(queue.memoryBytes).toBe(0);
       expect(queue.take(1)).toBe(false);
     }),
   );
@@ -36,18 +39,53 @@ test("nothing can be taken from an empty queue", () => {
   expect(queue.take(1)).toBe(false);
 });
 
-test("single bytes are joined into a few buffers", () => {
+test("what was taken stays valid until `copyUnread`, although chunks and slabs are reused", () => {
+  const sizes = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1 });
+  const bytes = Buffer.from(Array.from({ length: 5000 }, (_, i) => i % 151));
+
+  fc.assert(
+    fc.property(sizes, sizes, fc.boolean(), (cuts, takes, copies) => {
+      const queue = new ChunkQueue();
+      const out: Buffer[] = [];
+
+      for (const original of cut(bytes, cuts)) {
+        const chunk = Buffer.from(original);
+        queue.push(chunk);
+        const views = takes.flatMap((size) =>
+          queue.take(size) ? [queue.bytes.subarray(queue.start, queue.end)] : [],
+        );
+
+        out.push(...(copies ? [Buffer.concat(views)] : views));
+        if (copies) queue.copyUnread();
+        if (copies) chunk.fill(0xff);
+      }
+      expect(Buffer.concat([...out, queue.takeRest()]).equals(bytes)).toBe(true);
+    }),
+  );
+});
+
+test("a long message that arrives byte by byte takes memory in proportion to what has arrived", () => {
   const queue = new ChunkQueue();
   const bytes = Buffer.from(Array.from({ length: 100_000 }, (_, i) => i % 251));
-  for (let i = 0; i < bytes.length; i++) queue.push(bytes.subarray(i, i + 1));
-  expect(queue.chunks).toBeLessThan(60);
+
+  let worstRatio = 0;
+  for (let i = 0; i < bytes.length; i++) {
+    queue.push(bytes.subarray(i, i + 1));
+    queue.take(2 ** 30);
+    queue.copyUnread();
+    worstRatio = Math.max(worstRatio, queue.memoryBytes / Math.max(i, 256));
+  }
+  expect(worstRatio).toBeLessThanOrEqual(10.1);
   expect(queue.takeRest().equals(bytes)).toBe(true);
 });
 
-test("large chunks are never joined", () => {
+test("a stream of long messages reuses the same memory", () => {
   const queue = new ChunkQueue();
-  for (let i = 0; i < 40; i++) queue.push(Buffer.alloc(8192, i));
-  expect(queue.chunks).toBe(40);
-  expect(queue.take(8192 * 39)).toBe(true);
-  expect(queue.takeRest().equals(Buffer.alloc(8192, 39))).toBe(true);
+  const memory = new Set();
+  for (let i = 0; i < 400; i++) {
+    queue.push(Buffer.alloc(25_000));
+    if (queue.take(100_000)) memory.add(queue.bytes.buffer);
+    queue.copyUnread();
+  }
+  expect(memory.size).toBe(1);
 });

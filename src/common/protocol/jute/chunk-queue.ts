@@ -1,17 +1,19 @@
 /**
- * A queue of the bytes received on a stream, in the chunks that the network delivered. The decoders
- * of all protocols use it to reassemble messages.
+ * A queue of the bytes received on a stream. The decoders of all protocols use it to reassemble
+ * messages. It has two parts: the unread bytes of earlier chunks, which lie together in a slab, and
+ * then the latest chunk.
  *
- * `take(n)` provides the next n bytes as one contiguous range. If they lie within one chunk,
- * nothing is copied or allocated; that is why the range is returned in fields and not as an object.
+ * `take(n)` provides the next n bytes as one contiguous range. If they lie within one part, nothing
+ * is copied or allocated; that is why the range is returned in fields and not as an object. It is
+ * valid until the next `copyUnread`, and for ever if that is never called.
  */
 import { assert } from "../../assert.ts";
+import { type Slab, slabPool } from "../../io/slab.ts";
 
 const EMPTY_BUFFER = Buffer.alloc(0);
 
-/** When this many chunks are waiting, new ones below `MERGE_BELOW_BYTES` are merged. */
-const MERGE_FROM_CHUNKS = 16;
-const MERGE_BELOW_BYTES = 4096;
+/** A peer that announces a long message gets at most this many times the memory that it has filled. */
+const MAX_GROWTH = 8;
 
 export class ChunkQueue {
   /**
@@ -21,18 +23,27 @@ export class ChunkQueue {
   start = 0;
   end = 0;
 
-  /** The oldest chunk, and the position of its first byte that has not been taken. */
-  #chunk: Buffer = EMPTY_BUFFER;
-  #at = 0;
-  /** Chunks after `#chunk`, oldest first. */
-  #later: Buffer[] = [];
-
   /** Number of bytes not yet taken. */
   length = 0;
 
-  /** Number of buffers held. */
-  get chunks(): number {
-    return this.length === 0 ? 0 : 1 + this.#later.length;
+  /** The unread bytes of earlier chunks are `#slab.memory[#from, #to)`; null if there are none. */
+  #slab: Slab | null = null;
+  #from = 0;
+  #to = 0;
+
+  /** The latest chunk, and the position of its first byte that has not been taken or copied. */
+  #chunk: Buffer = EMPTY_BUFFER;
+  #at = 0;
+
+  /** The size for which `take` has last returned false; 0 after it has returned true. */
+  #awaitedBytes = 0;
+
+  /** Slabs in which only bytes that were taken may still be in use. */
+  #spent: Slab[] | null = null;
+
+  /** The memory that the unread bytes occupy. */
+  get memoryBytes(): number {
+    return (this.#slab?.memory.length ?? 0) + this.#chunk.length - this.#at;
   }
 
   /**
@@ -40,14 +51,12 @@ export class ChunkQueue {
    * the chunk's memory must call `copyUnread` first.
    */
   push(chunk: Buffer): void {
-    if (chunk.length === 0) return;
+    this.#copyChunk();
 
-    if (this.length === 0) {
-      this.#chunk = chunk;
-      this.#at = 0;
-    } else {
-      this.#append(chunk);
-    }
+    // What was taken from these slabs may be in use for ever, so they cannot be released.
+    this.#spent = null;
+
+    this.#chunk = chunk;
     this.length += chunk.length;
   }
 
@@ -56,52 +65,37 @@ export class ChunkQueue {
    * consumes nothing, if they have not all arrived.
    */
   take(size: number): boolean {
-    if (size > this.length) return false;
+    if (size > this.length) {
+      this.#awaitedBytes = size;
+      return false;
+    }
+    this.#awaitedBytes = 0;
     this.length -= size;
 
-    // Go on to the next chunk if the current one is used up.
-    if (this.#at === this.#chunk.length && this.#later.length > 0) {
-      this.#chunk = this.#later.shift()!;
-      this.#at = 0;
-    }
-
-    const at = this.#at;
-    if (size <= this.#chunk.length - at) {
+    if (this.#slab === null) {
       this.bytes = this.#chunk;
-      this.start = at;
-      this.end = at + size;
-      this.#at = at + size;
+      this.start = this.#at;
+      this.#at += size;
     } else {
-      this.#gather(size);
+      this.#takeFromSlab(size);
     }
-
-    if (this.length === 0) {
-      // An idle connection does not keep a consumed chunk in memory.
-      this.#chunk = EMPTY_BUFFER;
-      this.#at = 0;
-    }
+    this.end = this.start + size;
     return true;
   }
 
   /**
-   * Copies the bytes of the last pushed chunk that have not been taken, so that the caller may
-   * reuse its memory.
+   * Copies the bytes of the latest chunk that have not been taken, so that the caller may reuse its
+   * memory. All bytes that were taken become invalid.
    */
   copyUnread(): void {
     this.bytes = EMPTY_BUFFER;
     this.start = 0;
     this.end = 0;
-    if (this.length === 0) return;
+    this.#copyChunk();
 
-    const last = this.#later.pop();
-    if (last !== undefined) {
-      this.#later.push(Buffer.from(last));
-      return;
-    }
-
-    // The last pushed chunk is the only one.
-    this.#chunk = Buffer.from(this.#chunk.subarray(this.#at));
-    this.#at = 0;
+    if (this.#spent === null) return;
+    for (const slab of this.#spent) slab.release();
+    this.#spent = null;
   }
 
   /**
@@ -109,9 +103,10 @@ export class ChunkQueue {
    * them.
    */
   peek(): void {
-    this.bytes = this.#chunk;
-    this.start = this.#at;
-    this.end = this.#chunk.length;
+    const slab = this.#slab;
+    this.bytes = slab === null ? this.#chunk : slab.memory;
+    this.start = slab === null ? this.#at : this.#from;
+    this.end = slab === null ? this.#chunk.length : this.#to;
   }
 
   /** Consumes all remaining bytes, and returns them in one piece. */
@@ -121,40 +116,54 @@ export class ChunkQueue {
     return this.bytes.subarray(this.start, this.end);
   }
 
-  /**
-   * Joins small chunks once there are many, so that a peer that sends single bytes does not cost an
-   * object per byte. Chunks are joined in growing sizes, so each byte is copied only a few times.
-   */
-  #append(chunk: Buffer): void {
-    const later = this.#later;
-    let joined = chunk;
-    while (
-      later.length >= MERGE_FROM_CHUNKS &&
-      joined.length < MERGE_BELOW_BYTES &&
-      later.at(-1)!.length <= joined.length
-    ) {
-      joined = Buffer.concat([later.pop()!, joined]);
-    }
-    later.push(joined);
+  #takeFromSlab(size: number): void {
+    const missing = size - (this.#to - this.#from);
+    if (missing > 0) this.#append(missing, size);
+
+    this.bytes = this.#slab!.memory;
+    this.start = this.#from;
+    this.#from += size;
+    if (this.#from === this.#to) this.#moveTo(null);
   }
 
-  /** Copies the next `size` bytes out of several chunks. */
-  #gather(size: number): void {
-    const gathered = Buffer.allocUnsafe(size);
-    let filled = this.#chunk.copy(gathered, 0, this.#at);
+  /** Moves the rest of the latest chunk to the slab. */
+  #copyChunk(): void {
+    const count = this.#chunk.length - this.#at;
+    if (count > 0) this.#append(count, this.#nextSlabBytes());
 
-    // The last chunk that is needed becomes the current one, and may have bytes left.
-    let usedChunks = 0;
-    while (filled < size) {
-      this.#chunk = this.#later[usedChunks]!;
-      usedChunks++;
-      this.#at = this.#chunk.copy(gathered, filled, 0, Math.min(this.#chunk.length, size - filled));
-      filled += this.#at;
+    this.#chunk = EMPTY_BUFFER;
+    this.#at = 0;
+  }
+
+  /** The size of a new slab for all unread bytes. It grows so fast that few are copied twice. */
+  #nextSlabBytes(): number {
+    // The sender of a single chunk may have to wait, and must then need no more than it has sent.
+    if (this.#slab === null) return this.length;
+    if (this.#awaitedBytes < this.length) return 2 * this.length;
+    return Math.min(this.#awaitedBytes, MAX_GROWTH * this.length);
+  }
+
+  /** Moves `count` bytes from the chunk to the slab. If that is full, a new one has `slabBytes`. */
+  #append(count: number, slabBytes: number): void {
+    if (this.#slab === null || this.#slab.memory.length - this.#to < count) {
+      this.#moveTo(slabPool.take(slabBytes));
     }
-    this.#later.splice(0, usedChunks);
 
-    this.bytes = gathered;
-    this.start = 0;
-    this.end = size;
+    this.#to += this.#chunk.copy(this.#slab!.memory, this.#to, this.#at, this.#at + count);
+    this.#at += count;
+  }
+
+  /** Replaces the slab, and takes its unread bytes along. */
+  #moveTo(next: Slab | null): void {
+    const slab = this.#slab;
+    if (slab !== null) {
+      if (next !== null) slab.memory.copy(next.memory, 0, this.#from, this.#to);
+      this.#spent ??= [];
+      this.#spent.push(slab);
+    }
+
+    this.#slab = next;
+    this.#to -= this.#from;
+    this.#from = 0;
   }
 }

@@ -51,6 +51,11 @@ export class FrameDecoder {
     return this.#queue.length;
   }
 
+  /** The memory that they occupy. */
+  get memoryBytes(): number {
+    return this.#queue.memoryBytes;
+  }
+
   /** The length of the frame whose prefix has arrived, but not all of its content; otherwise 0. */
   get awaitedFrameBytes(): number {
     return Math.max(0, this.#length);
@@ -66,12 +71,6 @@ export class FrameDecoder {
    */
   copyUnread(): void {
     this.#queue.copyUnread();
-    this.bytes = EMPTY_BUFFER;
-  }
-
-  /** Lets go of the last frame, which would otherwise stay in memory until more bytes arrive. */
-  releaseFrame(): void {
-    this.#queue.bytes = EMPTY_BUFFER;
     this.bytes = EMPTY_BUFFER;
   }
 

@@ -14,6 +14,9 @@ const MAX_LOOP_ENCODED_CHARACTERS = 16;
 /** Up to this length, copying bytes in a loop is faster than a native call. */
 const MAX_LOOP_COPIED_BYTES = 32;
 
+/** Room for what follows the data in a reply, a packet or a txn. */
+const TAIL_BYTES = 128;
+
 /**
  * Writes messages into a block of memory, called a *slab*, which grows when necessary. Offsets
  * count from the start of the current message, that is from the last `take` or `reset`.
@@ -26,10 +29,7 @@ export class JuteWriter {
   /** Size in bytes of each allocation, unless a message needs more. */
   readonly slabBytes: number;
 
-  /**
-   * With a pool: the slab that holds the result of the last `take`, to be released by its receiver;
-   * null if the result did not fit into a slab.
-   */
+  /** With a pool: the slab that holds the result of the last `take`, for its receiver to release. */
   takenSlab: Slab | null = null;
 
   #slab: Buffer = EMPTY_BUFFER;
@@ -43,13 +43,10 @@ export class JuteWriter {
   /** The slab borrowed from the pool that is being written to. */
   #borrowed: Slab | null = null;
 
-  /**
-   * `memory`: size of each allocation in bytes (more if a message needs it), or a pool. Nothing is
-   * allocated before the first write.
-   */
-  constructor(memory: number | SlabPool = 1024) {
-    this.#pool = typeof memory === "number" ? null : memory;
-    this.slabBytes = typeof memory === "number" ? memory : memory.slabBytes;
+  /** Nothing is allocated before the first write. */
+  constructor(slabBytes = 1024, pool: SlabPool | null = null) {
+    this.slabBytes = slabBytes;
+    this.#pool = pool;
   }
 
   /** Bytes written since the last `take` or `reset`. */
@@ -209,6 +206,13 @@ export class JuteWriter {
     this.#at = this.#start;
   }
 
+  /** Discards what was written, and lets go of the memory. */
+  discard(): void {
+    this.#borrowed?.release();
+    this.#borrowed = null;
+    this.#useMemory(EMPTY_BUFFER, NO_VIEW, 0);
+  }
+
   /** Reserves room for this many bytes at once, so that the buffer need not grow repeatedly. */
   ensureCapacity(size: number): void {
     this.#reserve(size);
@@ -244,21 +248,18 @@ export class JuteWriter {
   #grow(size: number): void {
     const used = this.#at - this.#start;
 
-    // The first write of a message borrows a slab from the pool, if one is large enough.
-    if (this.#pool !== null && used === 0 && size <= this.slabBytes && this.#borrowed === null) {
-      this.#borrowed = this.#pool.take();
-      this.#useMemory(this.#borrowed.memory, this.#borrowed.view, 0);
-      return;
-    }
+    // A few fields usually follow a long value, and must not make the message move again.
+    const needed = used + size;
+    const capacity =
+      needed <= this.slabBytes ? this.slabBytes : Math.max(2 * used, needed + TAIL_BYTES);
 
-    let capacity = this.slabBytes;
-    while (capacity < used + size) capacity *= 2;
-    const slab = Buffer.allocUnsafe(capacity);
-    this.#slab.copy(slab, 0, this.#start, this.#at);
+    const borrowed = this.#pool?.take(capacity) ?? null;
+    const slab = borrowed?.memory ?? Buffer.allocUnsafe(capacity);
+    if (used > 0) this.#slab.copy(slab, 0, this.#start, this.#at);
 
     this.#borrowed?.release();
-    this.#borrowed = null;
-    this.#useMemory(slab, viewOf(slab), used);
+    this.#borrowed = borrowed;
+    this.#useMemory(slab, borrowed?.view ?? viewOf(slab), used);
   }
 
   /** Continues in other memory, whose first `used` bytes are the current message. */

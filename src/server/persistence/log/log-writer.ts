@@ -8,6 +8,7 @@
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient, WriteOptions } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
@@ -15,7 +16,7 @@ import { type Job, until } from "../job.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
 import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
 
-/** The buffer of a group begins with this size, and is doubled as needed. */
+/** The memory of a group has at least this size, and is doubled as needed. */
 const INITIAL_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
 
 /** No group is larger, unless it has a single entry. This limits how long a torn write can be. */
@@ -63,8 +64,9 @@ interface Bookmark {
 
 /** Records that are written and synced together. */
 interface Group {
-  bytes: Buffer;
-  /** The records fill `bytes` up to this offset. */
+  /** null while the group is empty. */
+  slab: Slab | null;
+  /** The records fill the slab up to this offset. */
   used: number;
   txns: number;
   firstZxid: Zxid;
@@ -87,8 +89,8 @@ export class LogWriter {
   /** The group that new txns join. */
   #gathering: Group = emptyGroup();
 
-  /** The buffer of the last written group, for reuse. */
-  #spare: Buffer | null = null;
+  /** The size of the last written group, which the next one is expected to reach. */
+  #lastGroupBytes = 0;
 
   /** Whether a group is being written and synced. */
   #underWay = false;
@@ -182,9 +184,9 @@ export class LogWriter {
       this.#gathering = group;
     }
 
-    if (group.bytes.length - group.used < size) this.#grow(group, size);
+    const { memory } = this.#slabFor(group, size);
     if (group.used === 0) group.firstZxid = zxid;
-    group.used = putRecord(group.bytes, group.used, entry);
+    group.used = putRecord(memory, group.used, entry);
     group.lastZxid = zxid;
     group.txns += 1;
 
@@ -317,7 +319,7 @@ export class LogWriter {
     assert(group.firstZxid > this.#lastWritten, "Transactions reach the log in zxid order.");
 
     const name = this.#file ?? logName(group.firstZxid);
-    const bytes = [group.bytes.subarray(0, group.used)];
+    const bytes = [group.slab!.memory.subarray(0, group.used)];
 
     const beginsFile = this.#file === null;
     if (beginsFile) {
@@ -371,8 +373,8 @@ export class LogWriter {
     }
 
     const group = this.#gathering;
-    this.#gathering = emptyGroup(this.#spare ?? EMPTY);
-    this.#spare = null;
+    this.#gathering = emptyGroup();
+    this.#lastGroupBytes = group.used;
     return group;
   }
 
@@ -405,7 +407,7 @@ export class LogWriter {
     assert(group.used <= this.unwritten, "Each byte that waits for the log is written only once.");
 
     this.#measureWrite(group, sinceMs, file);
-    if (group.bytes.length <= MAX_GROUP_BYTES.value) this.#spare = group.bytes;
+    group.slab!.release();
     this.#durable = group.lastZxid;
     this.unwritten -= group.used;
 
@@ -456,19 +458,21 @@ export class LogWriter {
     this.#options.failed(failure);
   }
 
-  /** Makes room for `size` more bytes in the group's buffer. */
-  #grow(group: Group, size: number): void {
-    let capacity = Math.max(group.bytes.length, INITIAL_GROUP_BYTES.value);
-    while (capacity - group.used < size) capacity *= 2;
+  /** The group's slab, with room for `size` more bytes. */
+  #slabFor(group: Group, size: number): Slab {
+    const { slab, used } = group;
+    if (slab !== null && slab.memory.length - used >= size) return slab;
 
-    const grown = Buffer.allocUnsafeSlow(capacity);
-    group.bytes.copy(grown, 0, 0, group.used);
-    group.bytes = grown;
+    // With only powers of two, groups of varying sizes reuse the same few slabs.
+    const wanted = Math.max(used + size, this.#lastGroupBytes, INITIAL_GROUP_BYTES.value);
+    group.slab = slabPool.take(2 ** Math.ceil(Math.log2(wanted)));
+
+    slab?.memory.copy(group.slab.memory, 0, 0, used);
+    slab?.release();
+    return group.slab;
   }
 }
 
-const EMPTY = Buffer.alloc(0);
-
-function emptyGroup(bytes: Buffer = EMPTY): Group {
-  return { bytes, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
+function emptyGroup(): Group {
+  return { slab: null, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
 }

@@ -18,6 +18,7 @@ import {
   type Zxid,
 } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
+import { slabPool } from "../../../common/io/slab.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
 import { START_CXID } from "../../../common/protocol/txn.ts";
@@ -73,11 +74,6 @@ export interface PrimaryOptions extends Omit<AuthorityOptions, "database" | "gat
 
 /** Used for requests that the ensemble itself creates. */
 const NO_SESSION = 0n as SessionId;
-
-/** The body of a request is valid only during the call, so a request that waits needs a copy. */
-function copyOf(request: WriteRequest): WriteRequest {
-  return { ...request, body: Buffer.from(request.body) };
-}
 
 /** What a deleteContainer request needs apart from the characters of its path. */
 const LENGTH_AND_ZXID_BYTES = 12;
@@ -142,10 +138,21 @@ export class Primary implements Upstream, Proposer {
   /** Turns a request into a txn and proposes it. A request that fails becomes an error txn. */
   submit(request: WriteRequest): void {
     if (this.#mustHold()) {
-      this.#held.push(this.propose.bind(this, copyOf(request)));
+      this.#hold(request);
     } else {
       this.propose(request);
     }
+  }
+
+  #hold(request: WriteRequest): void {
+    // The body is valid only during the call.
+    const { bytes, slab } = slabPool.keep(request.body);
+    const kept = { ...request, body: bytes };
+
+    this.#held.push(() => {
+      this.propose(kept);
+      slab.release();
+    });
   }
 
   inOrder(task: () => void): void {

@@ -8,7 +8,7 @@
  * back until a bulk transfer has ended, so that they arrive after it.
  */
 import type { Id } from "../../../../spec/vocabulary.ts";
-import { type Slab, SlabPool } from "../../../common/io/slab.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import {
   type ForwardedRequest,
@@ -31,9 +31,6 @@ const BULK_HIGH_WATER = threshold("link backlog", 4 * 1024 * 1024, 600);
 const drainThresholdBytes = (): number => BULK_HIGH_WATER.value / 16;
 
 const SLAB_BYTES = threshold("link slab", 64 * 1024, 1024);
-
-/** Maximum number of free slabs that are kept for reuse: 2 MB for each learner. */
-const MAX_FREE_SLABS = 32;
 
 /** Room for a packet apart from its data: type, zxid, length, and usually the client's ids. */
 const HEAD_BYTES = 256;
@@ -69,7 +66,7 @@ export class PacketLink {
   #traced: LinkTrace | null;
 
   /** The slab that is being filled. */
-  readonly #out = new JuteWriter(new SlabPool(SLAB_BYTES.value, MAX_FREE_SLABS));
+  readonly #out = new JuteWriter(SLAB_BYTES.value, slabPool);
 
   /** Data of this turn that precedes `#out`, in pieces of about one slab. */
   #pieces: Buffer[] = [];

@@ -63,3 +63,13 @@ test("a large entry has its own memory", () => {
   const large = new EntryMemory().keep(1 as Zxid, Buffer.alloc(ENTRY_BYTES + 1, 1));
   expect(large.buffer.byteLength).toBeLessThan(2 * ENTRY_BYTES);
 });
+
+test("the memory of a large entry is reused, but only after the entry was removed", () => {
+  const memory = new EntryMemory();
+  const keep = (zxid: number) => memory.keep(zxid as Zxid, Buffer.alloc(100_000, zxid));
+
+  const first = keep(1);
+  expect(keep(2).buffer).not.toBe(first.buffer);
+  memory.forget(1 as Zxid);
+  expect(keep(3).buffer).toBe(first.buffer);
+});

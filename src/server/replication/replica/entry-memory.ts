@@ -1,64 +1,65 @@
 /**
  * Memory for log entries (serialized txns), from their proposal until the committed log removes
- * them. Allocating a buffer for each entry would cause frequent full garbage collections, so
- * entries are copied into large buffers, called slabs. Entries are added and removed in the order
- * of their zxids, so a slab can be reused as soon as its last entry is removed.
+ * them. Short entries lie side by side in a slab, and a long one has its own. Entries are added and
+ * removed in the order of their zxids, so a slab is released when its last entry is removed.
  */
 import { NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
-import { unpooledCopy } from "../../../common/io/slab.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 import { threshold } from "../../../common/threshold.ts";
 
 const SLAB_BYTES = threshold("entry slab", 64 * 1024, 1000);
 
-/** Maximum number of free slabs that are kept for reuse: 4 MB in total. */
-const MAX_FREE_SLABS = threshold("free entry slabs", 64, 1);
-
 /** A slab has room for at least this many entries. Longer ones would waste too much of its end. */
 const MIN_ENTRIES_PER_SLAB = 8;
+
+interface FullSlab {
+  readonly slab: Slab;
+
+  /** No entry in it has a higher zxid. */
+  readonly last: Zxid;
+}
 
 /** The list of full slabs is compacted only after this many have been released. */
 const COMPACT_AFTER_SLABS = threshold("released entry slabs", 64, 1);
 
-interface FullSlab {
-  readonly memory: Buffer;
-
-  /** The highest zxid of its entries. */
-  readonly last: Zxid;
-}
-
 export class EntryMemory {
-  /** The slab that is being filled, the bytes used in it, and the highest zxid so far. */
-  #memory: Buffer = Buffer.alloc(0);
+  /** The slab that is being filled, and the bytes used in it. */
+  #slab: Slab | null = null;
   #used = 0;
+
+  /** The highest zxid so far. */
   #last: Zxid = NO_ZXID;
 
   /** The slabs whose entries are still needed, oldest first, starting at the index `#oldest`. */
-  #full: FullSlab[] = [];
+  #full: (FullSlab | null)[] = [];
   #oldest = 0;
 
-  readonly #free: Buffer[] = [];
-
-  /** Returns a copy of `entry` that is valid until `forget` reaches its zxid. */
+  /** Returns the bytes of `entry` in memory that is valid until `forget` reaches its zxid. */
   keep(zxid: Zxid, entry: Buffer): Buffer {
     const size = entry.length;
-    if (size * MIN_ENTRIES_PER_SLAB > SLAB_BYTES.value) return unpooledCopy(entry);
-    if (this.#memory.length - this.#used < size) this.#startSlab();
-
-    const at = this.#used;
-    this.#memory.set(entry, at);
-    this.#used = at + size;
     if (zxid > this.#last) this.#last = zxid;
-    return this.#memory.subarray(at, at + size);
+
+    if (size * MIN_ENTRIES_PER_SLAB > SLAB_BYTES.value) {
+      const { bytes, slab } = slabPool.keep(entry);
+      this.#full.push({ slab, last: this.#last });
+      return bytes;
+    }
+
+    const { memory } = this.#slabFor(size);
+    const at = this.#used;
+    memory.set(entry, at);
+    this.#used = at + size;
+    return memory.subarray(at, at + size);
   }
 
   /** Releases the memory of all entries up to this one. */
   forget(upTo: Zxid): void {
     while (this.#oldest < this.#full.length) {
-      const slab = this.#full[this.#oldest] as FullSlab;
-      if (slab.last > upTo) break;
+      const { slab, last } = this.#full[this.#oldest] as FullSlab;
+      if (last > upTo) break;
 
-      this.#oldest++;
-      if (this.#free.length < MAX_FREE_SLABS.value) this.#free.push(slab.memory);
+      this.#full[this.#oldest++] = null;
+      slab.release();
     }
 
     if (this.#oldest > COMPACT_AFTER_SLABS.value && this.#oldest * 2 > this.#full.length) {
@@ -74,14 +75,18 @@ export class EntryMemory {
   abandon(): void {
     this.#full = [];
     this.#oldest = 0;
-    this.#memory = Buffer.alloc(0);
-    this.#used = 0;
+    this.#slab = null;
     this.#last = NO_ZXID;
   }
 
-  #startSlab(): void {
-    if (this.#memory.length > 0) this.#full.push({ memory: this.#memory, last: this.#last });
-    this.#memory = this.#free.pop() ?? Buffer.allocUnsafeSlow(SLAB_BYTES.value);
+  /** The slab that is being filled, with room for `size` bytes from `#used` on. */
+  #slabFor(size: number): Slab {
+    const slab = this.#slab;
+    if (slab !== null && slab.memory.length - this.#used >= size) return slab;
+
+    if (slab !== null) this.#full.push({ slab, last: this.#last });
+    this.#slab = slabPool.take(SLAB_BYTES.value);
     this.#used = 0;
+    return this.#slab;
   }
 }

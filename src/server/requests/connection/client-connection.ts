@@ -69,6 +69,9 @@ const NO_SLABS: (Slab | null)[] = [];
 export interface SharedRange {
   readonly memory: Buffer;
   readonly bytes: number;
+
+  /** The slab of that buffer, if it has one. It is held for as long as the range counts. */
+  readonly slab: Slab | null;
 }
 
 /**
@@ -144,6 +147,7 @@ export class ClientConnection implements SessionConnection {
    * extend this range.
    */
   #shared: Buffer | null = null;
+  #sharedSlab: Slab | null = null;
   #sharedFrom = 0;
   #sharedTo = 0;
 
@@ -194,14 +198,15 @@ export class ClientConnection implements SessionConnection {
 
   /**
    * Appends `memory[from, to)` to the output without copying it. Other connections may send the
-   * same range, so it must never change.
+   * same range, so it must not change. If it lies in a `slab`, the connection releases that.
    */
-  share(memory: Buffer, from: number, to: number): void {
+  share(memory: Buffer, from: number, to: number, slab: Slab | null = null): void {
     const extendsLastRange = memory === this.#shared && from === this.#sharedTo;
     if (!extendsLastRange) {
       // This ends the last range, and has the connection flushed at the end of the turn.
       this.output();
       this.#shared = memory;
+      this.#sharedSlab = slab;
       this.#sharedFrom = from;
     }
 
@@ -217,7 +222,8 @@ export class ClientConnection implements SessionConnection {
     const earlier = this.#sharedRanges ?? [];
     if (this.#shared === null) return earlier;
 
-    return [...earlier, { memory: this.#shared, bytes: this.#sharedTo - this.#sharedFrom }];
+    const bytes = this.#sharedTo - this.#sharedFrom;
+    return [...earlier, { memory: this.#shared, bytes, slab: this.#sharedSlab }];
   }
 
   get awaitsSession(): boolean {
@@ -323,7 +329,7 @@ export class ClientConnection implements SessionConnection {
     if (this.#writer === null) return;
 
     this.#shared = null;
-    this.#writer.reset();
+    this.#sharedSlab = null;
     this.#releaseWriter(this.#writer);
   }
 
@@ -376,32 +382,42 @@ export class ClientConnection implements SessionConnection {
     if (ranges === null) return;
 
     let sharedBytes = ranges.reduce((sum, { bytes }) => sum + bytes, 0);
-    while (sharedBytes > this.heldBytes) sharedBytes -= (ranges.shift() as SharedRange).bytes;
+    while (sharedBytes > this.heldBytes) {
+      const { bytes, slab } = ranges.shift() as SharedRange;
+      sharedBytes -= bytes;
+      slab?.release();
+    }
     if (ranges.length === 0) this.#sharedRanges = null;
   }
 
   /** Gives the shared range its place in the output, so that other output can follow it. */
   #endShared(writer: JuteWriter, memory: Buffer): void {
     const length = this.#sharedTo - this.#sharedFrom;
+    const slab = this.#sharedSlab;
     this.#shared = null;
+    this.#sharedSlab = null;
     this.#chunkBytes -= length;
 
     // A short range is cheaper in the writer than as a socket write of its own.
     const isShort = length < MIN_SHARED_BYTES.value;
     if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES)) {
       writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
+      slab?.release();
       return;
     }
 
     // The writer's content precedes the range, so it becomes a chunk first.
     if (writer.offset > 0) this.#addChunk(writer.take(), writer.takenSlab);
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
-    this.#addChunk(isShort ? unpooledCopy(part) : part, null);
-
-    if (!isShort) {
-      this.#sharedRanges ??= [];
-      this.#sharedRanges.push({ memory, bytes: length });
+    if (isShort) {
+      this.#addChunk(unpooledCopy(part), null);
+      slab?.release();
+      return;
     }
+
+    this.#addChunk(part, slab?.hold() ?? null);
+    this.#sharedRanges ??= [];
+    this.#sharedRanges.push({ memory, bytes: length, slab });
   }
 
   #addChunk(chunk: Buffer, slab: Slab | null): void {

@@ -1,4 +1,5 @@
 import type { Logger } from "../../../common/io/environment.ts";
+import { slabPool } from "../../../common/io/slab.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { PendingRequest } from "./request-queue.ts";
@@ -45,7 +46,7 @@ export interface ClientMemoryOptions {
 /**
  * Limits the memory that all clients of a server use together: for unsent output, waiting requests,
  * identities and watches. Above the limit, the client that uses most is disconnected. It keeps its
- * session, and can reconnect.
+ * session, and can reconnect. The free slabs of the pool count too, and are given up first.
  */
 export class ClientMemory {
   /**
@@ -65,7 +66,7 @@ export class ClientMemory {
   /** Memory in bytes that one connection uses. */
   usedBy(connection: ClientConnection): number {
     const { heldBytes, decoder, queue, account, login } = connection;
-    const requestBytes = decoder.pendingBytes + bytesOf(queue.head) + bytesOf(account.deferred);
+    const requestBytes = decoder.memoryBytes + bytesOf(queue.head) + bytesOf(account.deferred);
 
     return heldBytes + requestBytes + login.identityBytes + this.#options.watchBytes(connection);
   }
@@ -89,6 +90,7 @@ export class ClientMemory {
     this.#warnIfNearLimit(usage);
 
     const excessBytes = usage.totalBytes - this.#options.limitBytes;
+    if (excessBytes + slabPool.freeBytes > 0) slabPool.clear();
     if (excessBytes > 0) this.#disconnectLargest(excessBytes, readers);
   }
 

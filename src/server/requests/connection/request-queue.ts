@@ -7,6 +7,7 @@ import { forwardedWriteMachine } from "../../../../spec/serving/forwarded-write.
 import type { Id } from "../../../../spec/vocabulary.ts";
 import { assert, required } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import type { Txn } from "../../../common/protocol/txn.ts";
@@ -24,6 +25,9 @@ const SYNCED = writeTable.state("synced");
 
 const SLAB_BYTES = threshold("kept requests", 65_536, 200);
 
+/** A slab has room for at least this many records. A longer record has a slab of its own. */
+const MIN_RECORDS_PER_SLAB = 8;
+
 /** Up to this length, a loop copies faster than a native call. */
 const MAX_LOOP_COPY_BYTES = 64;
 
@@ -31,36 +35,45 @@ const NO_BYTES = Buffer.alloc(0);
 const NO_IDENTITIES: readonly Id[] = [];
 
 /**
- * Copies the records of waiting requests, because the chunk in which they arrived is valid only
- * during one call. The copies lie one after another in large buffers (slabs), because allocating
- * memory for each would cost more than the copying. A slab is garbage when its last request is.
+ * Keeps the records of waiting requests, because the chunk in which they arrived is valid only
+ * during one call. Short records lie side by side in a slab, which each of their requests holds.
  */
 export class RecordCopies {
-  #slab: Buffer = NO_BYTES;
+  #slab: Slab | null = null;
   #used = 0;
 
-  /** Makes the request refer to a copy of its record, and returns the same request. */
+  /** Makes the request's record valid until its `dropRecord`, and returns the same request. */
   keep(request: PendingRequest): PendingRequest {
     const { bytes, start, end } = request;
     const size = end - start;
 
-    if (this.#slab.length - this.#used < size) {
-      this.#slab = Buffer.allocUnsafeSlow(Math.max(SLAB_BYTES.value, size));
-      this.#used = 0;
+    if (size * MIN_RECORDS_PER_SLAB > SLAB_BYTES.value) {
+      const kept = slabPool.keep(bytes.subarray(start, end));
+      return request.holdRecord(kept.slab, kept.bytes, 0);
     }
 
+    const slab = this.#slabFor(size);
+    const { memory } = slab;
     const at = this.#used;
     if (size > MAX_LOOP_COPY_BYTES) {
-      bytes.copy(this.#slab, at, start, end);
+      bytes.copy(memory, at, start, end);
     } else {
-      for (let i = 0; i < size; i++) this.#slab[at + i] = bytes[start + i] as number;
+      for (let i = 0; i < size; i++) memory[at + i] = bytes[start + i] as number;
     }
     this.#used += size;
 
-    request.bytes = this.#slab;
-    request.start = at;
-    request.end = at + size;
-    return request;
+    return request.holdRecord(slab.hold(), memory, at);
+  }
+
+  /** The slab that is being filled, with room for `size` bytes from `#used` on. */
+  #slabFor(size: number): Slab {
+    const slab = this.#slab;
+    if (slab !== null && slab.memory.length - this.#used >= size) return slab;
+
+    slab?.release();
+    this.#slab = slabPool.take(SLAB_BYTES.value);
+    this.#used = 0;
+    return this.#slab;
   }
 }
 
@@ -103,6 +116,9 @@ export class PendingRequest {
   /** The following request in the queue. */
   next: PendingRequest | null = null;
 
+  /** The slab that contains the record; null while that lies in the received chunk. */
+  #slab: Slab | null = null;
+
   constructor(
     xid: number,
     op: number,
@@ -120,8 +136,19 @@ export class PendingRequest {
     this.chargeBytes = end - start;
   }
 
-  /** Lets go of the received chunk, if the record is not needed again. */
+  /** The record now begins at `bytes[start]`, in a slab that is held for this request. */
+  holdRecord(slab: Slab, bytes: Buffer, start: number): this {
+    this.#slab = slab;
+    this.bytes = bytes;
+    this.end += start - this.start;
+    this.start = start;
+    return this;
+  }
+
+  /** Lets go of the record's memory, because the record is not needed again. */
   dropRecord(): void {
+    this.#slab?.release();
+    this.#slab = null;
     this.bytes = NO_BYTES;
     this.start = 0;
     this.end = 0;

@@ -7,6 +7,7 @@
  * the request, and the reply is written straight into the connection's output. So getData and
  * exists create no strings or objects unless they set a watch.
  */
+import type { Slab } from "../../../common/io/slab.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { intAt, JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
@@ -83,7 +84,10 @@ export interface ReadsOptions {
  * reads the same node shares its memory.
  */
 interface LongPart {
-  readonly bytes: Buffer;
+  /** It is `memory[0, length)`. The slab, if that lies in one, is held for this answer. */
+  readonly memory: Buffer;
+  readonly length: number;
+  readonly slab: Slab | null;
 
   /** The node whose Stat ends the answer; null if the answer has none. */
   readonly statOf: Znode | null;
@@ -291,8 +295,9 @@ export class Reads {
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
 
     if (tree.hasLongData(node)) {
-      writer.int(tree.dataLength(node));
-      this.#longPart = { bytes: tree.sharedData(node), statOf: node };
+      const slab = tree.sharedData(node);
+      this.#longPart = { memory: slab.memory, length: tree.dataLength(node), slab, statOf: node };
+      writer.int(this.#longPart.length);
       return ErrorCode.OK;
     }
 
@@ -351,7 +356,8 @@ export class Reads {
 
     if (isLong) {
       const statOf = op === OpCode.getChildren2 ? node : null;
-      this.#longPart = { bytes: tree.childList(node), statOf };
+      const memory = tree.childList(node);
+      this.#longPart = { memory, length: memory.length, slab: null, statOf };
       return ErrorCode.OK;
     }
 
@@ -626,15 +632,15 @@ function endWithLongPart(
   connection: ClientConnection,
   start: number,
   tree: DataTree,
-  { bytes, statOf }: LongPart,
+  { memory, length: partBytes, slab, statOf }: LongPart,
 ): number {
   const writer = connection.output();
 
   const writtenBytes = writer.offset - start - LENGTH_PREFIX_BYTES;
-  const length = writtenBytes + bytes.length + (statOf === null ? 0 : STAT_BYTES);
+  const length = writtenBytes + partBytes + (statOf === null ? 0 : STAT_BYTES);
   writer.patchInt(start, length);
 
-  connection.share(bytes, 0, bytes.length);
+  connection.share(memory, 0, partBytes, slab);
   if (statOf !== null) tree.writeStat(connection.output(), statOf);
 
   return length;

@@ -271,7 +271,7 @@ export class Scheduler {
       this.#connections.drop(connection, error.message);
     } finally {
       account.isBeingRead = false;
-      connection.decoder.releaseFrame();
+      connection.decoder.copyUnread();
     }
   }
 

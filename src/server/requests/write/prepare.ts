@@ -12,6 +12,7 @@
 
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
+import { slabPool } from "../../../common/io/slab.ts";
 import { reportProgress } from "../../../common/progress.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
@@ -74,7 +75,7 @@ export interface Prepared {
 }
 
 /**
- * Stores encoded txns. `keep` returns a copy of the entry that is valid as long as it is needed.
+ * Stores encoded txns. `keep` returns the entry in memory that is valid as long as it is needed.
  */
 export interface EntryKeeper {
   keep(zxid: Zxid, entry: Buffer): Buffer;
@@ -121,7 +122,7 @@ export class Prepare {
    */
   readonly #closedSessions = new Set<SessionId>();
 
-  readonly #writer = new JuteWriter(WRITER_SLAB_BYTES.value);
+  readonly #writer = new JuteWriter(WRITER_SLAB_BYTES.value, slabPool);
   readonly #reader = new JuteReader(Buffer.alloc(0));
 
   constructor(
@@ -184,13 +185,7 @@ export class Prepare {
     if (growthBytes > 0 && txn.body.type !== OpCode.error) this.#budget.prepared(zxid, growthBytes);
 
     const entry = this.#entries.keep(zxid, writer.bytes());
-
-    // A buffer that grew for a large entry is not kept for small ones.
-    if (writer.offset > WRITER_SLAB_BYTES.value) {
-      writer.take();
-    } else {
-      writer.reset();
-    }
+    writer.discard();
 
     // The txn's data still lies in the request's bytes, which are valid only during this call.
     takeDataFrom(entry, txn);
