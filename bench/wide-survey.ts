@@ -25,7 +25,9 @@ const TREE_BYTES = 32 * 2 ** 20;
 const BYTES_IN_PROGRESS = 128 * 2 ** 20;
 
 const WAITING: Clients = { sessions: 24, outstanding: 1 };
-const SECONDS = 1;
+
+/** A run lasts a second, or longer if so much is in progress that a request can take that long. */
+const BYTES_PER_SECOND = 48 * 2 ** 20;
 
 /** The kinds of requests that have no size. */
 const SIZELESS: Partial<Record<WorkKind, string>> = {
@@ -105,7 +107,7 @@ function load(name: string, what: string, clients: Clients, given: Partial<Work>
     name: `wide-${name}`,
     title: `${sessions} × ${outstanding}, ${what}`,
     work: { kind: "mix", readPercent: 0, valueBytes, nodes, ...given },
-    seconds: SECONDS,
+    seconds: Math.ceil((sessions * outstanding * valueBytes) / BYTES_PER_SECOND),
   };
 }
 

@@ -112,14 +112,16 @@ export class SlabPool {
     return { bytes: slab.memory.subarray(0, bytes.length), slab };
   }
 
-  /** Gives up the slabs that nobody has needed since the last call. */
-  trim(): void {
+  /** Gives up the slabs that nobody has needed since the last call, and returns their bytes. */
+  trim(): number {
+    const before = this.freeBytes;
     for (const sizeClass of this.#classes) {
       for (const { memory } of sizeClass.free.splice(0, sizeClass.unused)) {
         this.freeBytes -= memory.length;
       }
       sizeClass.unused = sizeClass.free.length;
     }
+    return before - this.freeBytes;
   }
 
   /** Gives up all free slabs. */
