@@ -245,7 +245,13 @@ async function judgeForeignFile(
 
     const text = readFileSync(file, "utf8");
     const kind = { model, format: format ?? formatOf(text) };
-    const { broken, ...judged } = checkForeign(text, model, kind.format, initial?.[0]);
+    const { broken, ...judged } = checkForeign(
+      text,
+      model,
+      kind.format,
+      initial?.[0],
+      progressPrinter(),
+    );
 
     const { verdict, operations, partitions, why } = judged;
     const took = (performance.now() - started).toFixed(0);

@@ -70,6 +70,7 @@ export function undiagnosed({ operations }: History, { partition, op, order }: S
 export function diagnose(history: History, stuck: Stuck): Violation {
   const { operations } = history;
   const { partition } = stuck;
+  if (stuck.isUnwritten) return neverWritten(history, stuck.op);
 
   const culprit = firstImpossibleAnswer(history, stuck);
   if (culprit === undefined) return undiagnosed(history, stuck);
@@ -130,6 +131,20 @@ export function diagnose(history: History, stuck: Stuck): Violation {
     line,
     zxid: -1,
     path: evidence.path,
+  };
+}
+
+function neverWritten({ operations }: History, read: number): Violation {
+  const [property, anomaly] = NAMES.neverWritten;
+  return {
+    property,
+    rule: "search",
+    anomaly,
+    summary: `No request wrote the value that this read returned: ${describeOp(operations, read)}.`,
+    ops: [read],
+    line: operations.completeLine[read]!,
+    zxid: -1,
+    path: operations.path[read]!,
   };
 }
 

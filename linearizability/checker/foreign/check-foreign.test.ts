@@ -153,3 +153,40 @@ test("all mistakes of a file are named at once", () => {
     /^line 1: the value.*\nline 3: the model register knows.*\nline 4: expected a process/,
   );
 });
+
+describe("a value that nobody wrote is a violation, however many operations timed out", () => {
+  const lost = (f: string, fields: (i: number) => string) =>
+    Array.from({ length: 60 }, (_, i) => `:process ${i}, :type :invoke, :f :${f}, ${fields(i)}`);
+  const answered = (f: string, asked: string, answer: string) => [
+    `:process 99, :type :invoke, :f :${f}, ${asked}`,
+    `:process 99, :type :ok, :f :${f}, ${answer}`,
+  ];
+
+  test.for([
+    ["read", ":value nil", ":value 77"],
+    ["cas", ":value [77 1]", ":value [77 1]"],
+  ] as const)("in a %s of a register", ([f, asked, answer]) => {
+    const text = kv(...lost("write", (i) => `:value ${i}`), ...answered(f, asked, answer));
+    const { verdict, why } = checkForeign(text, "register", "edn");
+    expect(verdict).toBe("violation");
+    expect(why[0]).toContain("nobody wrote");
+  });
+
+  test("in a store", () => {
+    const appends = lost("append", (i) => `:key "a", :value "<${i}>"`);
+    const get = answered("get", ':key "a", :value nil', ':key "a", :value "<3><77><4>"');
+    expect(checkForeign(kv(...appends, ...get), "kv", "edn").why[0]).toContain("nobody wrote");
+  });
+});
+
+test("a history that needs a long search has no value that nobody wrote", () => {
+  const events = Array.from({ length: 25_000 }, (_, i) => [
+    `:process 0, :type :invoke, :f :${i % 3 === 0 ? "put" : "append"}, :key "a", :value "${i}"`,
+    `:process 0, :type :ok, :f :${i % 3 === 0 ? "put" : "append"}, :key "a", :value "${i}"`,
+  ]).flat();
+  const get = [
+    ':process 0, :type :invoke, :f :get, :key "a", :value nil',
+    ':process 0, :type :ok, :f :get, :key "a", :value "24999"',
+  ];
+  expect(checkForeign(kv(...events) + kv(...get), "kv", "edn").verdict).toBe("valid");
+});

@@ -11,6 +11,7 @@ import { describeForeign, nameOf } from "./describe.ts";
 import { type ForeignOperation, isRead, Mistakes, operationsOf, type Scalar } from "./events.ts";
 import { type ForeignModel, RegisterModel, ValueModel } from "./models.ts";
 import { type Format, type ModelName, readEvents } from "./read-events.ts";
+import { sightOfUnwritten } from "./unwritten.ts";
 
 /** How to read and judge a history of another system. */
 export interface Foreign {
@@ -30,7 +31,7 @@ export interface ForeignVerdict {
    */
   readonly why: readonly string[];
 
-  /** null if there is no violation. */
+  /** null if there is no violation, or if `why` says all that is known about it. */
   readonly broken: BrokenKey | null;
 }
 
@@ -61,6 +62,7 @@ export function checkForeign(
   model: ModelName,
   format: Format,
   initial: Scalar = null,
+  progress?: (text: string) => void,
 ): ForeignVerdict {
   const mistakes = new Mistakes();
   const events = readEvents(text, { model, format }, mistakes);
@@ -87,12 +89,23 @@ export function checkForeign(
     keyOperations,
     search: searchOf(keyOperations, model),
   }));
-  const { invalid, open } = searchInTurns(candidates, BUDGETS);
   const counts = { operations: operations.length, partitions: candidates.length, broken: null };
-
   if (!operations.some(({ outcome }) => outcome === "ok")) {
     return { verdict: "unknown", ...counts, why: ["No operation in it succeeded."] };
   }
+
+  // A short search comes first, because the report can say more about what that finds.
+  const short = searchInTurns(candidates, BUDGETS.slice(0, 1));
+  for (const { key, keyOperations } of short.open) {
+    const sight = sightOfUnwritten(keyOperations, model);
+    if (sight === undefined) continue;
+
+    const why = `${nameOf(key)}: nobody wrote the value that this saw: ${describeForeign(sight)}.`;
+    return { verdict: "violation", ...counts, why: [why] };
+  }
+
+  const { invalid, open } =
+    short.invalid === null ? searchInTurns(short.open, BUDGETS.slice(1), progress) : short;
   if (invalid !== null) {
     const broken = { key: invalid.key, operations: invalid.keyOperations };
     return { verdict: "violation", ...counts, why: explain(invalid), broken };

@@ -22,6 +22,7 @@ class ExactParser extends EDNListParser {
     // The library would take ##NaN and ##Inf for tags.
     if (token.startsWith("##")) this.state = "NaN";
     super.match();
+    if (token === "") return;
 
     const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
     if (digits !== undefined) {
@@ -50,7 +51,7 @@ export function parseEdn(text: string): Value[] {
 export function parseEdnHistory(text: string, mistakes: Mistakes): ForeignEvent[] {
   const parser = new ExactParser();
   const isBetweenEvents = (): boolean => parser.stack.length === 0;
-  const found: [value: unknown, line: number][] = [];
+  const events: ForeignEvent[] = [];
   let line = 1;
   let startLine = 1;
 
@@ -64,7 +65,10 @@ export function parseEdnHistory(text: string, mistakes: Mistakes): ForeignEvent[
       const values = parser.next(piece);
       // The parser returns a value only when it sees the next character.
       if (isBetweenEvents()) values.push(...parser.next(" "));
-      for (const value of values) found.push([value, startLine]);
+      for (const value of values) {
+        const event = eventOf(value, startLine, mistakes);
+        if (event !== null) events.push(event);
+      }
       if (piece.endsWith("\n")) line++;
     }
 
@@ -76,7 +80,7 @@ export function parseEdnHistory(text: string, mistakes: Mistakes): ForeignEvent[
     mistakes.skip(startLine, `expected EDN, but ${messageOf(error)}. The rest is not read.`);
   }
 
-  return found.flatMap(([value, at]) => eventOf(value, at, mistakes) ?? []);
+  return events;
 }
 
 /** Formats a value in EDN. */

@@ -8,71 +8,72 @@ import type { ForeignOperation, Scalar } from "./events.ts";
 
 export type State = Scalar;
 
-/** Implements `undo` by storing every earlier state. */
+/** A state with a 64-bit hash, by which the search recognizes states that it has visited. */
+interface HashedState {
+  readonly state: State;
+  readonly high: number;
+  readonly low: number;
+}
+
+/** Implements `undo` by storing every earlier state of the current order, and no others. */
 export abstract class ForeignModel implements Model {
   protected readonly operations: readonly ForeignOperation[];
-  readonly #before: State[] = [];
-  #state: State;
-
-  /** A 64-bit hash of the state, by which the search recognizes states that it has visited. */
-  high = 0;
-  low = 0;
+  readonly #before: HashedState[] = [];
+  #now: HashedState;
 
   constructor(operations: readonly ForeignOperation[], initial: State) {
     this.operations = operations;
-    this.#state = initial;
-    this.#hash();
+    this.#now = hashed(initial);
   }
 
   /** The state after the operation; undefined if the operation is not possible. */
   protected abstract step(state: State, operation: ForeignOperation): State | undefined;
 
   apply(index: number): boolean {
-    const next = this.step(this.#state, this.operations[index]!);
+    const operation = this.operations[index]!;
+    const now = this.#now;
+    const next = this.step(now.state, operation);
     if (next === undefined) return false;
 
-    this.#before.push(this.#state);
-    this.#enter(next);
+    this.#before.push(now);
+    if (operation.f === "append") {
+      this.#now = withText(next, now, String(operation.argument));
+    } else if (next !== now.state) {
+      this.#now = hashed(next);
+    }
     return true;
   }
 
   undo(): void {
-    this.#enter(this.#before.pop()!);
+    this.#now = this.#before.pop()!;
   }
 
   get state(): State {
-    return this.#state;
+    return this.#now.state;
   }
 
-  #enter(state: State): void {
-    if (state === this.#state) return;
-    this.#state = state;
-    this.#hash();
+  get high(): number {
+    return this.#now.high;
   }
 
-  #hash(): void {
-    const known = hashes.get(this.#state);
-    if (known !== undefined) {
-      [this.high, this.low] = known;
-      return;
-    }
-
-    let high = typeof this.#state === "string" ? 1 : 2;
-    let low = 3;
-    const text = String(this.#state);
-    for (let at = 0; at < text.length; at++) {
-      high = mix(high, text.charCodeAt(at));
-      low = mix(low, text.charCodeAt(at) + 1);
-    }
-
-    this.high = high;
-    this.low = low;
-    hashes.set(this.#state, [high, low]);
+  get low(): number {
+    return this.#now.low;
   }
 }
 
-/** Caches the hashes of states, since the search returns to the same states many times. */
-const hashes = new Map<State, readonly [high: number, low: number]>();
+function hashed(state: State): HashedState {
+  return withText(state, { high: typeof state === "string" ? 1 : 2, low: 3 }, String(state));
+}
+
+/** Continues a hash with more text, so that an append need not read the whole value. */
+function withText(state: State, begun: Omit<HashedState, "state">, text: string): HashedState {
+  let { high, low } = begun;
+  for (let at = 0; at < text.length; at++) {
+    high = mix(high, text.charCodeAt(at));
+    low = mix(low, text.charCodeAt(at) + 1);
+  }
+  return { state, high, low };
+}
 
 /** Operations read, write v and cas [from to]; initially empty. */
 export class RegisterModel extends ForeignModel {

@@ -16,12 +16,6 @@ import type { Entry, Step } from "./problem.ts";
 /** An entry whose dependencies are not determined yet. */
 export type MutableEntry = { -readonly [K in keyof Entry]: Entry[K] };
 
-/** The initial values of the fields that this file fills in. */
-export const NO_DEPENDENCIES: Pick<Entry, "touches" | "previousTwin"> = {
-  touches: [],
-  previousTwin: -1,
-};
-
 /**
  * Fills in `touches` and `previousTwin` of all entries. `paths` are the znodes of the partition.
  */

@@ -15,7 +15,7 @@
 import { MODES } from "../../history/format.ts";
 import { isRead, Op, type Operations, Outcome } from "../../history/operations.ts";
 import { type Constraints, clientOf, MAX_PROCESSES } from "./constraints.ts";
-import { findDependencies, type MutableEntry, NO_DEPENDENCIES } from "./dependencies.ts";
+import { findDependencies, type MutableEntry } from "./dependencies.ts";
 import {
   createsIn,
   isEphemeral,
@@ -24,7 +24,7 @@ import {
   type Partition,
   parentOf,
 } from "./partitions.ts";
-import { copyOf, type Entry, type Problem, type Step } from "./problem.ts";
+import type { Entry, Problem, Step } from "./problem.ts";
 
 const BUILT_IN_PATHS = ["/", "/zookeeper", "/zookeeper/config", "/zookeeper/quota"];
 
@@ -34,8 +34,11 @@ export function isBuiltIn(path: string): boolean {
 
 const NEVER = Number.POSITIVE_INFINITY;
 
-/** The fields of an entry that no other one has to precede. */
-const UNRELATED = { after: -1, afterLost: -1, prefix: -1, lane: -1, pure: false };
+/** What an entry needs in any case. By default, no other entry has to precede it. */
+type EntryFields = Pick<Entry, "op" | "call" | "end" | "optional"> &
+  Partial<Pick<Entry, "after" | "afterLost" | "prefix" | "lane" | "pure">>;
+
+const NOTHING: readonly number[] = [];
 
 /** What has been seen of one client so far. The numbers are indices of entries, or -1. */
 class Client {
@@ -125,7 +128,7 @@ class EntryBuilder {
     const call = Math.max(readsSeeUpTo[i]!, this.entries[after]?.call ?? -1);
     const end = operations.completed[i]!;
 
-    const entry = { ...UNRELATED, op: i, call, end, optional: false, after, pure: true };
+    const entry = { op: i, call, end, optional: false, after, pure: true };
     client.lastRead = this.#add(entry, step);
   }
 
@@ -142,16 +145,15 @@ class EntryBuilder {
     client.isLossy ||= optional;
     const pure = operations.outcome[i] === Outcome.fail && !client.isLossy;
 
-    const order = rules.writeOrder
-      ? {
-          after: Math.max(client.lastRead, client.lastWrite),
-          afterLost: client.lastConfirmed,
-          prefix: this.#previousLostEntry(i),
-          lane: client.lane,
-        }
-      : { ...UNRELATED, lane: this.entries.length };
     const call = operations.invoked[i]!;
-    const index = this.#add({ ...order, op: i, call, end, optional, pure }, step);
+    const index = this.#add({ op: i, call, end, optional, pure, lane: this.entries.length }, step);
+    if (rules.writeOrder) {
+      const entry = this.entries[index]!;
+      entry.after = Math.max(client.lastRead, client.lastWrite);
+      entry.afterLost = client.lastConfirmed;
+      entry.prefix = this.#previousLostEntry(i);
+      entry.lane = client.lane;
+    }
 
     if (operations.outcome[i] === Outcome.info) this.#lostEntries.set(i, index);
     if (executedBy[i] !== NEVER) {
@@ -177,7 +179,7 @@ class EntryBuilder {
     if (known === undefined) return;
 
     if (!rules.ephemerals) {
-      const atAnyTime = { ...UNRELATED, op: -1, call: -1, end: NEVER, optional: true };
+      const atAnyTime = { op: -1, call: -1, end: NEVER, optional: true };
       this.#add(atAnyTime, { kind: "end", session, certain: false, stopsWrites: false });
       return;
     }
@@ -190,7 +192,7 @@ class EntryBuilder {
     }
 
     const { op, call, end, certain } = known;
-    const entry = { ...UNRELATED, op, call, end, optional: !certain, after };
+    const entry = { op, call, end, optional: !certain, after };
     this.#add(entry, { kind: "end", session, certain, stopsWrites: true });
   }
 
@@ -208,7 +210,7 @@ class EntryBuilder {
 
         const earlier = removals.get(name) ?? [];
         const call = operations.invoked[i]!;
-        const entry = { ...UNRELATED, op: -1, call, end: NEVER, optional: true };
+        const entry = { op: -1, call, end: NEVER, optional: true };
         const step = { kind: "removal", path: name, count: earlier.length } as const;
         earlier.push(this.#add({ ...entry, prefix: earlier.at(-1) ?? -1 }, step));
         removals.set(name, earlier);
@@ -217,8 +219,24 @@ class EntryBuilder {
   }
 
   /** Returns the index of the new entry. */
-  #add(entry: Omit<Entry, keyof typeof NO_DEPENDENCIES>, step: Step): number {
-    this.entries.push(copyOf(Object.assign(entry, NO_DEPENDENCIES)));
+  #add(fields: EntryFields, step: Step): number {
+    const { op, call, end, optional, after = -1, afterLost = -1, prefix = -1, lane = -1 } = fields;
+    const { pure = false } = fields;
+
+    // `findDependencies` fills in the last two fields.
+    this.entries.push({
+      op,
+      call,
+      end,
+      optional,
+      after,
+      afterLost,
+      prefix,
+      lane,
+      pure,
+      touches: NOTHING,
+      previousTwin: -1,
+    });
     return this.steps.push(step) - 1;
   }
 

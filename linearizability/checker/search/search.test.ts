@@ -4,7 +4,7 @@
  */
 import { expect, test } from "vitest";
 import type { Line } from "../../history/format.ts";
-import { historyOf } from "../../history/read-history.ts";
+import { historyOf, readHistoryLines } from "../../history/read-history.ts";
 import { checkHistory } from "../check-history.ts";
 import { LegalHistoryGenerator } from "../self-test/history-generator.ts";
 import { type Actor, HistoryWriter } from "../self-test/history-writer.ts";
@@ -319,4 +319,56 @@ test("a lost multi that fails at its last operation changes nothing", () => {
   historyWriter.answer(historyWriter.ask(reader, { op: "getData", args: { path: "/a" } }));
 
   expect(checkBySearch(historyOf(historyWriter.end())).result).toBe("valid");
+});
+
+test("the attempts for one writer and one reader grow only with the number of operations", () => {
+  const count = 2000;
+  const entry = { optional: false, afterLost: -1, prefix: -1, touches: [], previousTwin: -1 };
+
+  // Writes and reads alternate. Every read may be stale, so all have the same call.
+  const entries = Array.from({ length: count }, (_, op): Entry => {
+    const kind = op % 2 === 0 ? { call: 2 * op, lane: 0 } : { call: -1, lane: -1 };
+    return {
+      ...entry,
+      ...kind,
+      op,
+      end: 2 * op + 1,
+      after: Math.max(op - 2, -1),
+      pure: op % 2 > 0,
+    };
+  });
+
+  let applied = 0;
+  const search = new Search(entries, {
+    apply: (index) => index === applied && ++applied > 0,
+    undo: () => applied--,
+    high: 0,
+    low: 0,
+  });
+  expect(search.run(count)).toBe("valid");
+  expect(search.steps).toBeLessThan(10 * count);
+});
+
+test("a read of what nobody wrote is a violation, however many writes timed out", () => {
+  const write = (i: number) => ({
+    kind: "invoke",
+    id: 100 + i,
+    proc: 100 + i,
+    ...setData("/a", `${i}`),
+  });
+  const read = (id: number, data: string) => [
+    { kind: "invoke", id, proc: 1, op: "getData", args: { path: "/a" } },
+    { kind: "ok", id, res: { data } },
+  ];
+  const history = readHistoryLines([
+    { kind: "invoke", id: 1, proc: 1, ...create("/a", "first", "persistent") },
+    { kind: "ok", id: 1, res: { path: "/a" } },
+    ...Array.from({ length: 60 }, (_, i) => write(i)),
+    ...Array.from({ length: 20 }, (_, i) => read(200 + i, `${3 * i}`)).flat(),
+    ...read(300, "nobody"),
+  ]);
+
+  expect(checkHistory(history, {}).violations).toMatchObject([
+    { anomaly: "read of what was never written" },
+  ]);
 });

@@ -19,6 +19,7 @@ import { isBuiltIn, problemOf } from "./entries.ts";
 import { Merger, type Solution } from "./merge.ts";
 import { joined, type Partition, parentOf, partition } from "./partitions.ts";
 import type { Problem } from "./problem.ts";
+import { readOfUnwritten } from "./unwritten.ts";
 import { Search } from "./wgl.ts";
 import { ZnodeModel } from "./znode-model.ts";
 import { respectsTime, ZxidHints } from "./zxid-hints.ts";
@@ -28,6 +29,9 @@ import { respectsTime, ZxidHints } from "./zxid-hints.ts";
  * "unknown".
  */
 export const BUDGETS: readonly number[] = [20_000, 200_000, 2_000_000, 8_000_000];
+
+/** The searches that wait for their next round keep at most this many states together. */
+const MAX_KEPT_STATES = 4_000_000;
 
 /** After this many merges have failed, all partitions are joined. */
 const MAX_MERGES = 12;
@@ -89,6 +93,9 @@ export interface Stuck {
 
   /** The operation that cannot follow that order; -1 if it is the end of a session. */
   readonly op: number;
+
+  /** Set if no search has found this: `op` has read a value that nobody wrote. */
+  readonly isUnwritten?: true;
 }
 
 /** Searches a history for a legal order. */
@@ -142,15 +149,24 @@ export function searchInTurns<T extends Resumable>(
 
   for (const [round, budget] of budgets.entries()) {
     const next: T[] = [];
+    let keptStates = 0;
     for (const candidate of open) {
-      const result = candidate.search.run(budget);
+      const { search } = candidate;
+      const result = search.run(budget);
       if (result === "invalid") return { invalid: candidate, open: [], solved };
+
+      if (result === "open" && keptStates + search.size <= MAX_KEPT_STATES) {
+        keptStates += search.size;
+      } else {
+        search.forgetStates();
+      }
 
       const limit = OPTIONAL_IN_ROW_LIMITS[round];
       const limited = result === "open" && limit ? candidate.withLimit?.(limit) : undefined;
       if (result === "valid") {
-        solved.set(candidate, candidate.search);
+        solved.set(candidate, search);
       } else if (limited?.run(budget) === "valid") {
+        limited.forgetStates();
         solved.set(candidate, limited);
       } else {
         next.push(candidate);
@@ -211,6 +227,9 @@ class PartitionedSearch {
   }
 
   run(): SearchVerdict {
+    const stuck = this.#stuckAtUnwritten();
+    if (stuck !== null) return { ...this.#verdict("invalid"), stuck };
+
     let solved: SolvedGroup[] = [];
     let unsolved = this.#judged;
     let merger: Merger | undefined;
@@ -221,6 +240,12 @@ class PartitionedSearch {
 
       solved = [...solved, ...result];
       if (this.#options.merges === false) return this.#verdict("valid");
+
+      // The order that a search has found for the only group is one of the whole history.
+      if (merges === 0 && solved.length === 1 && !solved[0]!.triesZxids) {
+        this.#noteUnknownParent(solved[0]!.problem);
+        return this.#verdict("valid");
+      }
 
       merger ??= this.#newMerger();
       const conflicts = merger?.conflictsOf(solved) ?? [];
@@ -240,6 +265,19 @@ class PartitionedSearch {
         return Array.isArray(last) ? this.#verdict("valid") : last;
       }
     }
+  }
+
+  /** If a value was read that nobody wrote, a short search only tries to say more about it. */
+  #stuckAtUnwritten(): Stuck | null {
+    for (const group of this.#judged) {
+      const op = readOfUnwritten(this.#constraints.operations, group.partition);
+      if (op === undefined) continue;
+
+      const { search } = candidateOf(this.#constraints, group.problem);
+      if (search.run(BUDGETS[0]!) === "invalid") return stuckOf({ ...group, search });
+      return { partition: group.partition, order: [], op, isUnwritten: true };
+    }
+    return null;
   }
 
   /** Returns the groups with their orders if all have one; otherwise the verdict. */
@@ -308,13 +346,16 @@ class PartitionedSearch {
       return undefined;
     }
 
-    // A partition takes the parents of its znodes for granted, but the whole history cannot.
+    this.#noteUnknownParent(whole);
+    return new Merger(this.#constraints.operations, whole);
+  }
+
+  /** A partition takes the parents of its znodes for granted, but the whole history cannot. */
+  #noteUnknownParent(whole: Problem): void {
     const { operations } = this.#constraints;
     const parents = operations.created.flatMap((path) => (path === null ? [] : parentOf(path)));
     const unknown = parents.find((path) => whole.assumedPaths.has(path) && !isBuiltIn(path));
     if (unknown !== undefined) this.#skipped.push(`no recorded operation created ${unknown}`);
-
-    return new Merger(operations, whole);
   }
 
   /** Makes one new group of each list of groups. */

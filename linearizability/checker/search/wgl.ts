@@ -51,11 +51,17 @@ const Turn = { pure: 0, certain: 1, optional: 2 } as const;
 export class Search {
   readonly entries: readonly Entry[];
   readonly #model: Model;
-  readonly #cache = new StateCache();
+  #cache = new StateCache();
+
+  /** The number of states in earlier caches. */
+  #forgotten = 0;
 
   /** Nodes 0…n-1 are calls, n…2n-1 returns, 2n the head of the list. */
   readonly #next: Int32Array;
   readonly #previous: Int32Array;
+
+  /** By entry: the read that takes its place in the list when it is ordered; -1 if none does. */
+  readonly #successors: Int32Array;
 
   /** By entry: 1 if it is ordered. */
   readonly #done: Uint8Array;
@@ -98,8 +104,11 @@ export class Search {
   #low = 0;
 
   /** The longest order found so far, and the entry that could not be ordered before its return. */
-  best: Int32Array = new Int32Array(0);
+  readonly #best: number[] = [];
   stuckAt = NONE;
+
+  /** So many entries at the start of the current order are known to be those of `#best`. */
+  #sharedWithBest = 0;
 
   /** The number of attempts so far. */
   steps = 0;
@@ -133,6 +142,7 @@ export class Search {
       return pure ? Turn.pure : Turn.certain;
     });
 
+    this.#successors = successorsOf(entries);
     this.#link();
     this.#choice = new PersistentSet(entries, this.#next, this.#done);
     this.#restart(Turn.pure);
@@ -140,7 +150,13 @@ export class Search {
 
   /** Number of visited states. */
   get size(): number {
-    return this.#cache.size;
+    return this.#forgotten + this.#cache.size;
+  }
+
+  /** Frees the memory of the visited states. The search can go on, but may visit them again. */
+  forgetStates(): void {
+    this.#forgotten = this.size;
+    this.#cache = new StateCache();
   }
 
   /**
@@ -159,8 +175,9 @@ export class Search {
         const turn = this.#turn;
         const taken = this.#turns[node] === turn && this.#choice.has(node) && this.#take(node);
 
-        // When the entry with the earliest return has been ordered, a new selection is needed.
-        if (taken && (turn !== Turn.pure || node === this.#choice.due)) {
+        // A new selection is needed if the earliest return is another one, or the list has grown.
+        const changesSelection = node === this.#choice.due || this.#successors[node] !== NONE;
+        if (taken && (turn !== Turn.pure || changesSelection)) {
           this.#restart(Turn.pure);
         } else {
           // The removed entry still points to its successor in the list, which may be its own
@@ -169,7 +186,7 @@ export class Search {
           this.#at = taken && next === count + node ? this.#next[next]! : next;
         }
 
-        if (this.#cache.size >= budget || this.steps >= maxSteps) {
+        if (this.size >= budget || this.steps >= maxSteps) {
           return this.#remaining > 0 ? "open" : "valid";
         }
       } else if (this.#turn !== Turn.optional) {
@@ -188,9 +205,8 @@ export class Search {
 
   /** The valid order that was found, or else the longest partial one. */
   order(): number[] {
-    const length = this.#remaining === 0 ? this.#depth : this.best.length;
-    const from = this.#remaining === 0 ? this.#stack : this.best;
-    return Array.from(from.subarray(0, length));
+    if (this.#remaining > 0) return [...this.#best];
+    return Array.from(this.#stack.subarray(0, this.#depth));
   }
 
   /** Starts to scan the list from its head, after the state has changed. */
@@ -294,6 +310,7 @@ export class Search {
   #undoLast(): number {
     const index = this.#stack[--this.#depth]!;
     const entry = this.entries[index]!;
+    this.#sharedWithBest = Math.min(this.#sharedWithBest, this.#depth);
 
     if (entry.lane >= 0) this.#latest[entry.lane] = this.#latestBefore[this.#depth]!;
     this.#inRow = this.#inRowBefore[this.#depth]!;
@@ -309,10 +326,11 @@ export class Search {
 
   /** Keeps the current order for the report if it is the longest so far. */
   #remember(node: number): void {
-    if (this.#depth < this.best.length || (this.#depth === this.best.length && this.stuckAt >= 0)) {
-      return;
-    }
-    this.best = this.#stack.slice(0, this.#depth);
+    const best = this.#best;
+    if (this.#depth < best.length || (this.#depth === best.length && this.stuckAt >= 0)) return;
+
+    for (let at = this.#sharedWithBest; at < this.#depth; at++) best[at] = this.#stack[at]!;
+    this.#sharedWithBest = this.#depth;
     this.stuckAt = node < 0 ? NONE : node - this.entries.length;
   }
 
@@ -324,8 +342,8 @@ export class Search {
     const { entries } = this;
     const count = entries.length;
     const nodes: number[] = [];
-    for (const [index, { end }] of entries.entries()) {
-      nodes.push(index);
+    for (const [index, { end, after }] of entries.entries()) {
+      if (after < 0 || this.#successors[after] !== index) nodes.push(index);
       if (end !== Number.POSITIVE_INFINITY) nodes.push(count + index);
     }
 
@@ -344,6 +362,14 @@ export class Search {
   /** Removes the call and the return of an entry from the list. Both keep their own links. */
   #lift(index: number): void {
     this.#unlink(index);
+
+    const successor = this.#successors[index]!;
+    if (successor !== NONE) {
+      this.#previous[successor] = this.#previous[index]!;
+      this.#next[successor] = this.#next[index]!;
+      this.#relink(successor);
+    }
+
     if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
       this.#unlink(this.entries.length + index);
     }
@@ -354,6 +380,7 @@ export class Search {
     if (this.entries[index]!.end !== Number.POSITIVE_INFINITY) {
       this.#relink(this.entries.length + index);
     }
+    if (this.#successors[index] !== NONE) this.#unlink(this.#successors[index]!);
     this.#relink(index);
   }
 
@@ -370,4 +397,22 @@ export class Search {
     this.#next[before] = node;
     if (after >= 0) this.#previous[after] = node;
   }
+}
+
+/**
+ * A read may be stale, so all reads of a client can have the same early call. If they were all in
+ * the list, each state would scan them. So a read joins the list only when the one before it is
+ * ordered. It must touch nothing else, because the earlier one stands for it in the selection.
+ */
+function successorsOf(entries: readonly Entry[]): Int32Array {
+  const isRead = ({ pure, lane }: Entry): boolean => pure && lane < 0;
+
+  const successors = new Int32Array(entries.length).fill(NONE);
+  for (const [index, entry] of entries.entries()) {
+    const before = entry.after < 0 ? null : entries[entry.after]!;
+    if (before === null || !isRead(before) || !isRead(entry) || entry.call > before.call) continue;
+
+    if (entry.touches.every((key) => before.touches.includes(key))) successors[entry.after] = index;
+  }
+  return successors;
 }
