@@ -219,17 +219,30 @@ export function encodeTxn(writer: JuteWriter, txn: Txn): void {
 }
 
 /**
- * Replaces the data of a txn that writes one node by a view of the same bytes in `entry`, its
- * encoded form. The buffer from which the txn's data came can then be freed.
+ * Replaces the data of a txn, or of its parts, by views of the same bytes in `entry`, its encoded
+ * form. The buffer from which the txn's data came can then be reused.
  */
-export function takeDataFrom(entry: Buffer, txn: Txn): void {
-  const body = txn.body as { data?: Buffer | null };
+export function takeDataFrom(entry: Buffer, { body }: Txn): void {
+  if (body.type !== OpCode.multi) {
+    takeDataOfRecord(entry, TXN_HEADER_BYTES, body);
+    return;
+  }
+
+  // The number of parts comes first. Each part has its type and its length before its record.
+  let at = TXN_HEADER_BYTES + 4;
+  for (const part of body.txns) {
+    takeDataOfRecord(entry, at + 8, part);
+    at += 8 + entry.readInt32BE(at + 4);
+  }
+}
+
+function takeDataOfRecord(entry: Buffer, recordAt: number, record: TxnBody | SubTxn): void {
+  const body = record as { data?: Buffer | null };
   const { data } = body;
   if (data == null) return;
 
   // Every such record begins with the path and the data, each after a length of four bytes.
-  const pathBytes = entry.readInt32BE(TXN_HEADER_BYTES);
-  const from = TXN_HEADER_BYTES + 4 + pathBytes + 4;
+  const from = recordAt + 4 + entry.readInt32BE(recordAt) + 4;
   body.data = entry.subarray(from, from + data.length);
 }
 

@@ -200,9 +200,7 @@ export class Prepare {
 
   /** Like `#prepareBody`, but a request that is too long or malformed results in an error. */
   #tryPrepareBody(request: WriteRequest, zxid: Zxid, timeMs: number): TxnBody | ErrorCode {
-    // The request's bytes are valid only during the call. The data of a multi's ops cannot be taken
-    // from one place in its entry afterwards, so those ops refer to a copy.
-    const bytes = request.op === OpCode.multi ? Buffer.from(request.body) : request.body;
+    const bytes = request.body;
     this.#reader.reset(bytes, 0, bytes.length);
 
     const spareBytes = this.#maxTxnBytes - MAX_ADDED_BYTES - bytes.length;
