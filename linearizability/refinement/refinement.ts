@@ -222,6 +222,7 @@ export class Refinement {
     disk.changed = (area, name) => {
       if (this.#isStopped) return;
 
+      const before = files.history;
       const cause = files.read(area, name);
 
       // Once the server has given up its history, its files count with their damage.
@@ -234,7 +235,7 @@ export class Refinement {
         this.#leaveOut("disk of an observer");
         zab.assumeDisk(files);
       } else {
-        zab.diskChanged(files, cause);
+        zab.diskChanged(files, files.history === before ? "none" : cause);
       }
     };
 

@@ -22,8 +22,8 @@ export interface Durable {
   readonly history: number;
 }
 
-/** The kind of file that has changed. */
-export type Cause = "snapshot" | "other";
+/** The kind of file that has changed the history on the disk; "none" if that is as it was. */
+export type Cause = "snapshot" | "other" | "none";
 
 type Phase = (typeof PHASE_NAMES)[number];
 
@@ -94,6 +94,9 @@ export class ZabMapping {
     const s = this.#s;
     const hasShrunk = !this.#histories.isPrefix(actor.get(zab.history, s), h);
     const hasLeadersTree = this.#phaseOf(s) === "installing" && h === actor.get(zab.offered, s);
+
+    // A server may keep files that it has given up, until the leader's tree replaces them.
+    if (cause === "none" && !hasLeadersTree) return;
 
     if (hasShrunk && !hasLeadersTree) {
       actor.take("giveUpFiles", { s });
