@@ -104,11 +104,14 @@ export class LeaseMapping {
     if (tracker === undefined || tracker === this.#tracker) return;
     this.#tracker = tracker;
 
-    before(tracker, "touch", (id) => this.#asLeader("touch", id));
-    before(tracker, "resume", ({ sessionId }) => this.#asLeader("touch", sessionId));
+    const takes = (event: string, action: "touch" | "expire", id: SessionId): void =>
+      claims.during(sessionMachine, "live", event, () => this.#asLeader(action, id));
+
+    // A leader's own clients are heard until its role has ended, a moment after its peer chart.
+    before(tracker, "touch", (id) => takes("TOUCHED", "touch", id));
+    before(tracker, "resume", ({ sessionId }) => takes("RESUMED", "touch", sessionId));
     before(tracker, "send", (id, { type }) => {
-      if (!type.startsWith("xstate.after")) return;
-      claims.during(sessionMachine, "live", type, () => this.#asLeader("expire", id));
+      if (type.startsWith("xstate.after")) takes(type, "expire", id);
     });
   }
 
