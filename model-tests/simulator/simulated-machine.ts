@@ -20,6 +20,7 @@ import { OpCode } from "../../src/common/protocol/opcodes.ts";
 import type { Stopwatch } from "../../src/common/time-slice.ts";
 import type { ServerConfig } from "../../src/server/config/config.ts";
 import { COMMIT_MARK_FILE } from "../../src/server/persistence/commit-mark.ts";
+import { isTemporary } from "../../src/server/persistence/file-names.ts";
 import type { Server } from "../../src/server/server.ts";
 import type { FakeDisk } from "../../src/testing/host/fake-disk.ts";
 import { SimServer } from "../../src/testing/host/sim-server.ts";
@@ -111,6 +112,9 @@ export class SimulatedMachine implements Machine {
 
   /** When the last disk operation that a fault has delayed will end. */
   #delayedUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** The last failure of the disk, and the id of the removal of an unfinished file after it. */
+  #failure: { readonly cause: "EIO" | "ENOSPC"; removal: number | null } | null = null;
 
   /** The active faults that make writes fail. */
   readonly #diskErrors = new Set<{ readonly code: string }>();
@@ -361,13 +365,35 @@ export class SimulatedMachine implements Machine {
     this.#options.logged(this, logMessage);
   }
 
+  /**
+   * A server reports a failed snapshot only after it has removed the file, which takes long on a
+   * slow disk. So the failure is recorded again when that removal is answered.
+   */
+  #followCleanup(input: Input, effects: readonly Effect[]): void {
+    const failure = this.#failure;
+    if (failure === null) return;
+
+    const isAnswer = input.type === "DISK_DONE" || input.type === "DISK_FAILED";
+    if (isAnswer && input.id === failure.removal) {
+      this.#options.oracle.tolerance.record(this.id, failure.cause);
+      this.#failure = null;
+      return;
+    }
+
+    for (const effect of effects) {
+      if (effect.type === "disk.remove" && isTemporary(effect.file)) failure.removal = effect.id;
+    }
+  }
+
   /** The server has processed an input. Its effects have not been performed yet. */
   #stepped(server: Server, input: Input, effects: readonly Effect[]): void {
     const { oracle } = this.#options;
     if (input.type === "DISK_FAILED" && (input.code === "EIO" || input.code === "ENOSPC")) {
       oracle.tolerance.record(this.id, input.code);
+      this.#failure = { cause: input.code, removal: this.#failure?.removal ?? null };
       this.#mayTearWrite();
     }
+    this.#followCleanup(input, effects);
 
     oracle.stepped(this.id);
     if (input.type === "TURN_ENDED") {
