@@ -172,9 +172,9 @@ async function runEvents(
   ): Promise<Measurement[]> => {
     progress.beginStep(`${scenario.title} · ${system.name}`);
     try {
-      const measurement = await EVENTS[scenario.name]({ system, scenario, dataDir, seed });
-      progress.printEvent(`${scenario.title} · ${measurement.system}`, measurement);
-      return [measurement];
+      const measured = [await EVENTS[scenario.name]({ system, scenario, dataDir, seed })].flat();
+      for (const one of measured) progress.printEvent(`${scenario.title} · ${one.system}`, one);
+      return measured;
     } catch (error) {
       // The other events still run.
       progress.printFailure(`${scenario.title} · ${system.name}`, error as Error);

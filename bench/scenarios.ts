@@ -14,7 +14,7 @@ import type { Work } from "./load/requests.ts";
  * - standard: everything that is published beside Apache ZooKeeper, and a failover.
  * - read-heavy: its curves, by share of reads and by offered load.
  * - large: the figures of the sizing guide.
- * - wide: each kind of request on small and large inputs (wide-survey.ts).
+ * - wide: each feature on small and large inputs (wide-survey.ts).
  */
 export const SETS = ["standard", "read-heavy", "large", "wide"] as const;
 export type SetName = (typeof SETS)[number];
@@ -50,7 +50,11 @@ export type EventName =
   | "many-watches"
   | "observers"
   | "idle"
-  | "bare-socket";
+  | "bare-socket"
+  | "wide-start"
+  | "wide-shell"
+  | "wide-backup"
+  | "wide-client";
 
 export interface EventScenario extends Common {
   readonly kind: "event";
@@ -67,6 +71,13 @@ export interface EventScenario extends Common {
    * JVM is warm, or its clients reconnect far more often than real ones do.
    */
   readonly skipsPeer?: true;
+
+  /** What the wide survey has drawn for its events. */
+  readonly sizes?: {
+    readonly nodes: number;
+    readonly children: number;
+    readonly valueBytes: number;
+  };
 }
 
 export type Scenario = LoadScenario | EventScenario;
@@ -160,11 +171,11 @@ export function readHeavy(servers: number): LoadScenario[] {
   return [...byOfferedLoad(servers, 50), ...byShareOfReads(servers, 50)];
 }
 
-function event(name: EventName, seconds: number, title: string): EventScenario {
+export function event(name: EventName, seconds: number, title: string): EventScenario {
   return { kind: "event", name, seconds, title };
 }
 
-function ownEvent(name: EventName, seconds: number, title: string): EventScenario {
+export function ownEvent(name: EventName, seconds: number, title: string): EventScenario {
   return { ...event(name, seconds, title), skipsPeer: true };
 }
 

@@ -1,10 +1,19 @@
 /**
- * The scenarios of `npm run bench -- --set wide`: each kind of request, on small and large inputs.
+ * The scenarios of `npm run bench -- --set wide`: each feature, on small and large inputs.
  * Their sizes are drawn from a seed, so that no code can be tuned to them.
  */
 import { Random } from "../src/testing/random.ts";
 import type { Work, WorkKind } from "./load/requests.ts";
-import { type Clients, type LoadScenario, mixed, PIPELINED, sizeText } from "./scenarios.ts";
+import {
+  type Clients,
+  event,
+  type LoadScenario,
+  mixed,
+  ownEvent,
+  PIPELINED,
+  type Scenario,
+  sizeText,
+} from "./scenarios.ts";
 
 /** The ranges from which the sizes of values are drawn, in bytes. */
 const VALUE_BYTES = {
@@ -17,6 +26,9 @@ const VALUE_BYTES = {
 
 /** The ranges from which the number of a znode's children is drawn. */
 const CHILDREN = { few: [5, 100], many: [1000, 20_000] } as const;
+
+/** The range from which the size of an operator's tree is drawn: ten times the usual one. */
+const LARGE_TREE = [500_000, 1_500_000] as const;
 
 /** The values of a load's znodes together have at most this size. */
 const TREE_BYTES = 32 * 2 ** 20;
@@ -52,7 +64,7 @@ const WITH_CHILDREN: Partial<Record<WorkKind, string>> = {
   count: "getAllChildrenNumber",
 };
 
-export function wideSurvey(seed: number): LoadScenario[] {
+export function wideSurvey(seed: number): Scenario[] {
   const random = new Random(seed);
 
   // Each doubling within a range is equally likely.
@@ -90,8 +102,21 @@ export function wideSurvey(seed: number): LoadScenario[] {
 
   const sizeless = entriesOf(SIZELESS).map(([kind, what]) => load(kind, what, WAITING, { kind }));
 
+  const sizes = {
+    nodes: draw(LARGE_TREE),
+    children: draw(CHILDREN.many),
+    valueBytes: draw(VALUE_BYTES.huge),
+  };
+  const tree = `${sizes.nodes.toLocaleString("en")} znodes`;
+  const events = [
+    event("wide-start", 40, tree),
+    event("wide-shell", 20, `The shell, on a twentieth of ${tree}`),
+    ownEvent("wide-backup", 30, `Backups of ${tree}`),
+    ownEvent("wide-client", 15, "The client"),
+  ].map((scenario) => ({ ...scenario, sizes }));
+
   // The znodes of a load stay in the tree, so the largest come last.
-  return [...sizeless, ...withChildren, ...withValues, ...bySize];
+  return [...sizeless, ...withChildren, ...withValues, ...bySize, ...events];
 }
 
 function load(name: string, what: string, clients: Clients, given: Partial<Work>): LoadScenario {

@@ -4,6 +4,7 @@
  */
 import { execa } from "execa";
 import type { Ensemble, EnsembleOptions } from "../../harness/processes/ensemble.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
 import { until } from "../../harness/processes/until.ts";
 import { TcpClient } from "../../harness/wire/tcp-client.ts";
 import { CURVES, type Curve, pointName, SIZES } from "../growth-curves.ts";
@@ -40,7 +41,7 @@ async function warmLoad(ensemble: Ensemble, nodes: number, on = ensemble.servers
 }
 
 /** Runs `body` on servers that have this many znodes of 100 bytes. */
-async function withTree<T>(
+export async function withTree<T>(
   context: EventContext,
   nodes: number,
   options: EnsembleOptions,
@@ -106,7 +107,7 @@ export const growth: Event = async (context) => {
     await withTree(context, nodes, { servers: 1, start: false }, async (ensemble) => {
       const add = (curve: Curve, value: number) =>
         figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
-      add("start from a snapshot", await restartMs(ensemble));
+      add("start from a snapshot", await restartMs(ensemble.server(1)));
 
       const load = { ...(await warmLoad(ensemble, nodes)), windowMs: 6000 };
       add("p99", (await runBurst(ensemble, load)).latency.percentiles.p99);
@@ -119,15 +120,14 @@ export const growth: Event = async (context) => {
         work: smallWork(0, nodes / 5),
         only: "values",
       });
-      add("restart after writes", await restartMs(ensemble));
+      add("restart after writes", await restartMs(ensemble.server(1)));
     });
   }
   return result(context, figures);
 };
 
 /** Time in ms from the start of the process, after a kill -9, to the first established session. */
-async function restartMs(ensemble: Ensemble): Promise<number> {
-  const server = ensemble.server(1);
+export async function restartMs(server: ServerProcess): Promise<number> {
   await server.kill();
 
   const startedMs = performance.now();

@@ -34,7 +34,8 @@ export interface Seed {
   into(dataDir: string): void;
 }
 
-export type Event = (context: EventContext) => Promise<EventMeasurement>;
+/** An event that compares other things than servers returns a measurement for each. */
+export type Event = (context: EventContext) => Promise<EventMeasurement | EventMeasurement[]>;
 
 export function figure(name: string, value: number, unit: Unit): Figure {
   return { name, value, unit };

@@ -13,12 +13,14 @@ import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
 import { bareSocket } from "../systems/system.ts";
 import { followerJoins, growth, manyWatches } from "./at-scale.ts";
+import { clientLibraries } from "./client-libraries.ts";
 import type { Event, Seed } from "./event.ts";
 import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
 import { idleServers } from "./idle-cpu.ts";
 import { idle } from "./many-sessions.ts";
 import { observers } from "./observers.ts";
+import { backupAndRestore, shellCommands, startAndJoin } from "./operator-jobs.ts";
 import { largeTree, memory } from "./tree-size.ts";
 
 const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
@@ -66,6 +68,10 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   "many-watches": manyWatches,
   observers,
   idle,
+  "wide-start": startAndJoin,
+  "wide-shell": shellCommands,
+  "wide-backup": backupAndRestore,
+  "wide-client": clientLibraries,
 };
 
 const SEEDER = fileURLToPath(new URL("./seed.js", import.meta.url));

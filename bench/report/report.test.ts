@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { SCENARIOS, scenariosOf, selectScenarios } from "../scenarios.ts";
 import { eventMeasurement, loadMeasurement } from "../test-measurements.ts";
 import { resultPage } from "./page.tsx";
-import { resultTables } from "./table.ts";
+import { rankedTable, resultTables } from "./table.ts";
 
 const scenarios = scenariosOf("standard");
 const loads = scenarios.filter(({ kind }) => kind === "load").map(({ name }) => name);
@@ -32,6 +32,13 @@ test("the ratio is to the best of the other systems", () => {
   const systems = ["zoetrope", "slow", "fast"];
   const runs = [1, 8, 2].map((cost, at) => loadMeasurement("3-churn", systems[at]!, cost));
   expect(resultTables(scenarios, systems, runs)).toMatch(/best other +2\.00 × +0\.50 ×/);
+});
+
+test("the ranking of loads and events begins with the smallest lead", () => {
+  const rows = rankedTable(scenarios, ["zoetrope", "zookeeper"], measurements).split("\n").slice(1);
+
+  expect(rows[0]).toMatch(/next acknowledged write +100\.0 ms +250\.0 ms +2\.50 ×$/);
+  expect(rows.slice(1).map((row) => row.slice(-6))).toEqual(loads.map(() => "9.00 ×"));
 });
 
 test("the page contains its plots, and no number is missing", () => {

@@ -89,25 +89,61 @@ function loadTable(
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
 }
 
-/** The rates of all loads, beginning with the one in which the first system compares worst. */
+/** Each figure that several systems have, beginning with the one in which ours compares worst. */
 export function rankedTable(
   scenarios: readonly Scenario[],
   systems: readonly string[],
   all: readonly Measurement[],
 ): string {
-  const measured = scenarios.flatMap(({ name, title }) => {
-    const runs = systems.map((system) => loadsOf(all, name, system));
-    if (runs.some((own) => own.length === 0)) return [];
+  const compared = scenarios.flatMap((scenario) =>
+    scenario.kind === "load" ? comparedLoad(scenario, systems, all) : comparedEvent(scenario, all),
+  );
 
-    const rates = runs.map((own) => median(own.map((run) => run.operationsPerSecond)));
-    return { title, rates, ratio: rates[0]! / Math.max(...rates.slice(1)) };
-  });
+  const ranked = compared
+    .filter(({ values }) => values.length > 1 && values.every(Number.isFinite))
+    .map(({ title, unit, values: [ours, ...others] }) => {
+      const isRate = unit === "/s";
+      const best = isRate ? Math.max(...others) : Math.min(...others);
+      const lead = isRate ? ours! / best : best / ours!;
+      return {
+        lead,
+        row: [title, inUnit(ours!, unit), inUnit(best, unit), `${lead.toFixed(2)} ×`],
+      };
+    })
+    .sort((one, other) => one.lead - other.lead);
 
-  const rows = measured
-    .sort((one, other) => one.ratio - other.ratio)
-    .map(({ title, rates, ratio }) => [title, ...rates.map(thousands), `${ratio.toFixed(2)} ×`]);
-  const head = ["ops/s, worst ratio first", ...systems, "ratio"];
-  return formatTable([head, ...rows], { right: head.map((_, i) => i).slice(1) }).join("\n");
+  const head = ["smallest lead first", systems[0]!, "best other", "as fast"];
+  return formatTable([head, ...ranked.map(({ row }) => row)], { right: [1, 2, 3] }).join("\n");
+}
+
+/** One figure of all systems, beginning with ours. */
+interface Compared {
+  readonly title: string;
+  readonly unit: Unit;
+  readonly values: readonly number[];
+}
+
+function comparedLoad(
+  { name, title }: Scenario,
+  systems: readonly string[],
+  all: readonly Measurement[],
+): Compared[] {
+  const values = systems.map((system) =>
+    median(loadsOf(all, name, system).map((run) => run.operationsPerSecond)),
+  );
+  return [{ title, unit: "/s", values }];
+}
+
+function comparedEvent({ name, title }: Scenario, all: readonly Measurement[]): Compared[] {
+  const measured = eventsOf(all, name);
+
+  return (measured[0]?.figures ?? []).map((figure) => ({
+    title: `${title}: ${figure.name}`,
+    unit: figure.unit,
+    values: measured.map(
+      ({ system }) => figureOf(measured, system, figure.name)?.value ?? Number.NaN,
+    ),
+  }));
 }
 
 /** The runs of one load scenario on one system. */

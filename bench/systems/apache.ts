@@ -12,6 +12,8 @@ import type { MeasuredSystem } from "./system.ts";
 /** The heap that zkServer.sh sets. */
 const AS_IT_COMES = ["-Xmx1000m"];
 
+const QUIET = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn";
+
 /** From "Performance Tuning Options" and "Advanced Configuration" in Apache's admin guide. */
 const TUNED_SETTINGS = [
   // With few cores, handing a request to a pool of threads costs more than serving it.
@@ -47,13 +49,13 @@ export function apacheSystems({ name, classPath }: System): MeasuredSystem[] {
   const java = /version "(.+?)"/.exec(execaSync("java", ["-version"]).stderr)?.[1];
   const title = `${name}, Java ${java ?? "of unknown version"}`;
 
-  const withFlags = (flags: readonly string[]) =>
-    apacheLauncher([...flags, "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn"], classPath);
+  const withFlags = (flags: readonly string[]) => apacheLauncher([...flags, QUIET], classPath);
 
   const tuned = (heap: readonly string[]): MeasuredSystem => ({
     name: APACHE_TUNED,
     title: `${title} with ${[...heap, ...TUNED_SETTINGS].join(" ")}`,
     launcher: withFlags([...heap, ...TUNED_SETTINGS]),
+    shell: ["java", QUIET, "-cp", classPath!, "org.apache.zookeeper.ZooKeeperMain"],
   });
 
   return [

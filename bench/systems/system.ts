@@ -28,12 +28,17 @@ export interface MeasuredSystem extends Pick<System, "name" | "launcher"> {
   /** Name with version, for the results. */
   readonly title: string;
 
+  /** The command line that starts the system's own shell. */
+  readonly shell?: readonly string[];
+
   /** For a system with the probe: the same without it, as users start it. */
   readonly unprobed?: MeasuredSystem;
 
   /** For a system with a fixed heap: the same with a heap that fits this many small znodes. */
   readonly withHeapFor?: (nodes: number) => MeasuredSystem;
 }
+
+export const ZOETROPE_COMMAND = inCheckout("bin/zoetrope");
 
 export const START_TIMEOUT_MS = 240_000;
 const STOP_GRACE_MS = 10_000;
@@ -140,6 +145,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Measu
   return {
     name: options.name ?? basename(directory),
     title: `Zoetrope ${version}${planted}, Node ${process.version}`,
+    shell: [ZOETROPE_COMMAND, "cli"],
     ...(probe ? { unprobed: zoetrope(checkout, { ...options, probe: false }) } : {}),
     launcher: zoetropeLauncher({
       main,

@@ -368,7 +368,7 @@ test("a read of what nobody wrote is a violation, however many writes timed out"
     ...read(300, "nobody"),
   ]);
 
-  expect(checkHistory(history, {}).violations).toMatchObject([
+  expect(checkHistory(history, { logs: [], tickTimeMs: 2000 }).violations).toMatchObject([
     { anomaly: "read of what was never written" },
   ]);
 });
