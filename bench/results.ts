@@ -6,6 +6,8 @@
  */
 import { cpus, release } from "node:os";
 import * as S from "effect/Schema";
+import { transform } from "effect/SchemaTransformation";
+import { pick } from "effect/Struct";
 
 // The names of the systems in a run beside Apache ZooKeeper.
 export const OURS = "zoetrope";
@@ -15,10 +17,15 @@ export const APACHE_TUNED = "apache-tuned";
 /**
  * A measured number. JSON has null in place of NaN and Infinity, which result from too few samples.
  */
-const Quantity = S.transform(S.NullOr(S.Number), S.Number, {
-  decode: (value) => value ?? Number.NaN,
-  encode: (value) => value,
-});
+const Quantity = S.NullOr(S.Number).pipe(
+  S.decodeTo(
+    S.Number,
+    transform<number, number | null>({
+      decode: (value) => value ?? Number.NaN,
+      encode: (value) => value,
+    }),
+  ),
+);
 
 const Machine = S.Struct({
   cpu: S.String,
@@ -55,7 +62,7 @@ const Percentiles = S.Struct({
 export type Percentiles = typeof Percentiles.Type;
 
 /** A percentile, and the latency there in microseconds. */
-const CurvePoint = S.Tuple(S.Number, Quantity);
+const CurvePoint = S.Tuple([S.Number, Quantity]);
 
 /** One run of a steady load on one system. */
 const LoadMeasurement = S.Struct({
@@ -97,7 +104,7 @@ const LoadMeasurement = S.Struct({
 });
 export type LoadMeasurement = typeof LoadMeasurement.Type;
 
-const Unit = S.Literal("ms", "µs", "s", "bytes", "/s", "×", "");
+const Unit = S.Literals(["ms", "µs", "s", "bytes", "/s", "×", ""]);
 export type Unit = typeof Unit.Type;
 
 /** A named result of an event. */
@@ -124,7 +131,7 @@ const EventMeasurement = S.Struct({
   figures: S.Array(Figure),
 
   /** Acknowledged writes per time bucket, starting some time before the event. */
-  timeline: S.optionalWith(Timeline, { exact: true }),
+  timeline: S.optionalKey(Timeline),
 });
 export type EventMeasurement = typeof EventMeasurement.Type;
 
@@ -143,7 +150,7 @@ const WarmUp = S.Struct({
 });
 export type WarmUp = typeof WarmUp.Type;
 
-const Measurement = S.Union(LoadMeasurement, WarmUp, EventMeasurement);
+const Measurement = S.Union([LoadMeasurement, WarmUp, EventMeasurement]);
 export type Measurement = typeof Measurement.Type;
 
 /** The file of a run of scenarios. */
@@ -159,7 +166,7 @@ export type BenchResult = typeof BenchResult.Type;
 const Estimate = S.Struct({ change: Quantity, low: Quantity, high: Quantity });
 export type Estimate = typeof Estimate.Type;
 
-const Verdict = S.Literal("worse", "better", "not-worse", "undecided");
+const Verdict = S.Literals(["worse", "better", "not-worse", "undecided"]);
 export type Verdict = typeof Verdict.Type;
 
 /** One figure, measured on two revisions (comparison/figures.ts). */
@@ -205,7 +212,7 @@ export interface FlameNode {
   readonly delta: number;
   readonly children: readonly FlameNode[];
 }
-const FlameNode: S.Schema<FlameNode> = S.Struct({
+const FlameNode: S.Codec<FlameNode> = S.Struct({
   name: S.String,
   value: S.Number,
   delta: S.Number,
@@ -247,10 +254,10 @@ const RecordedCommit = S.Struct({
   machine: Machine,
 
   /** Its figures beside those of the reference. */
-  changes: S.Array(Change.pick("name", "verdict", "change", "low", "high")),
+  changes: S.Array(Change.mapFields(pick(["name", "verdict", "change", "low", "high"]))),
 
   /** Why it was accepted although it is worse than the reference. */
-  reason: S.optionalWith(S.NonEmptyTrimmedString, { exact: true }),
+  reason: S.optionalKey(S.Trimmed.check(S.isNonEmpty())),
 });
 export type RecordedCommit = typeof RecordedCommit.Type;
 

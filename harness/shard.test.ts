@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { casesInTurn, parseShard, shardOf, testSeeds } from "./shard.ts";
 
 const sizes = [fc.integer({ min: 1, max: 30 }), fc.integer({ min: 1, max: 8 })] as const;
 
-test("every item is in some shard, and no shard is empty", () => {
+test("every item is in some shard, and no shard is empty", async () => {
   const property = fc.property(...sizes, (length, count) => {
     const items = Array.from({ length }, (_, index) => index);
     const shards = Array.from({ length: count }, (_, at) =>
@@ -15,7 +15,7 @@ test("every item is in some shard, and no shard is empty", () => {
     expect(shards.flat()).toHaveLength(Math.max(length, count));
     expect(shards).not.toContainEqual([]);
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("a test gets all its seeds, unless TEST_SHARD names a shard", () => {

@@ -242,10 +242,10 @@ describe("a run of real processes, its leader killed", () => {
     expect(status).toBe(1);
   });
 
-  test("stays free of violations whichever fields are erased", () => {
+  test("stays free of violations whichever fields are erased", async () => {
     const { manifest, logs } = judge(original);
     const options = { ...manifest, logs, budgets: [1000], diagnoses: false };
-    assertRobustVerdict(linesIn(original), (history) => checkHistory(history, options), {
+    await assertRobustVerdict(linesIn(original), (history) => checkHistory(history, options), {
       numRuns: 4,
     });
   });

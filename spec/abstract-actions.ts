@@ -38,14 +38,7 @@ type RepairAction = "damage" | "raiseAlarm" | "withdrawAlarm" | "hearWitnesses" 
 
 /** Sessions and their leases (spec/proof/lease.ts). */
 type LeaseAction =
-  | "wait"
-  | "follow"
-  | "track"
-  | "touch"
-  | "expire"
-  | "grantLease"
-  | "renewLease"
-  | "answer";
+  "wait" | "follow" | "track" | "touch" | "expire" | "grantLease" | "renewLease" | "answer";
 
 /** The connections of a session (spec/proof/moves.ts). */
 type MoveAction = "attach" | "forward" | "admit" | "reportExpired";

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { canLead, isQuorum, type QuorumConfig } from "./quorum.ts";
 import type { ServerId } from "./vocabulary.ts";
@@ -42,10 +42,10 @@ test("a group without weight is ignored", () => {
   expect(containsQuorum(config, ids(1, 2))).toBe(true);
 });
 
-test("any two quorums of one configuration share a server", () => {
+test("any two quorums of one configuration share a server", async () => {
   const configs = [{ voters: ids(1, 2, 3, 4, 5) }, grouped];
   const members = fc.uniqueArray(fc.integer({ min: 1, max: 9 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...configs), members, members, (config, a, b) => {
       if (!containsQuorum(config, ids(...a)) || !containsQuorum(config, ids(...b))) return;
       const shared = a.filter((id) => b.includes(id) && config.voters.includes(id as ServerId));

@@ -2,7 +2,7 @@
  * Runs before each test file. It gives every property the same seed, so that `npm test` tries the
  * same inputs each time. The nightly run sets TEST_SEED, and so searches new ones.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterEach } from "vitest";
 
 const givenSeed = process.env["TEST_SEED"];

@@ -21,7 +21,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 10
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
     outputs:
       jobs: ${{ steps.plan.outputs.jobs }}
     steps:
@@ -42,7 +42,7 @@ jobs:
           echo "jobs=$jobs" >> "$GITHUB_OUTPUT"
 
   check:
-    name: ${{ matrix.part }} (Node ${{ matrix.node }})
+    name: ${{ matrix.part }}
     needs: plan
     strategy:
       fail-fast: false
@@ -51,7 +51,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: ${{ contains(matrix.options, '--nightly') && 180 || 45 }}
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       # Tests kill processes, and something has to reap their orphans. strace attaches to running
       # processes. A kubelet needs privileges, and its images cannot be unpacked on the container's
       # overlay file system. The nemesis full-disk needs privileges to mount a small disk.
@@ -77,7 +77,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 26
       - run: npm ci
       - run: npm run check -- --shard 1/1 readme-on-macos
 
@@ -86,7 +86,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     steps:
       # This checks out the pull request merged into its base, so the base is the first parent.

@@ -93,7 +93,7 @@ function simulate(seed: number, world: World): Change[] {
   };
 
   const passes: Pass[] = [];
-  for (let seconds = 0; seconds < SECONDS.total && !mayEndEarly(passes, FIGURES); ) {
+  for (let seconds = 0; seconds < SECONDS.total && !mayEndEarly(passes, FIGURES);) {
     const loads = HEADLINE_LOADS.filter((load) => !maySkipLoad(load, passes, FIGURES));
     passes.push({ now: observe(slowdown, loads), before: observe({}, loads), freeShare });
     seconds += SECONDS.eachPass + loads.length * SECONDS.eachLoad;

@@ -75,8 +75,8 @@ function nodesOf({ scenario }: EventContext): number {
   return scenario.sizes!.nodes;
 }
 
-function backupOf({ directory }: Ensemble): string {
-  return join(directory, "backup");
+function backupOf(ensemble: Ensemble): string {
+  return join(ensemble.server(1).directory, "backup");
 }
 
 function backUp(ensemble: Ensemble): Promise<unknown> {

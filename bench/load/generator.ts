@@ -21,7 +21,7 @@ const messages = on(process, "message");
 process.once("disconnect", () => process.exit(0));
 
 async function receive<Message>(): Promise<Message> {
-  return (await messages.next()).value[0];
+  return (await messages.next()).value![0];
 }
 
 const context: JobContext = {

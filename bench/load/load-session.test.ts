@@ -16,7 +16,7 @@ async function responder(
     let rest: Buffer = Buffer.alloc(0);
     let greeted = false;
 
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       rest = Buffer.concat([rest, chunk]);
       const replies: Buffer[] = [];
       while (rest.length >= 4 && rest.length >= 4 + rest.readInt32BE(0)) {

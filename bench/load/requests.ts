@@ -46,7 +46,7 @@ const MAX_IN_RING = 500_000;
 const BYTES_IN_RING = 16 * 2 ** 20;
 
 /** The proportions of a load. */
-export interface Mix {
+interface Mix {
   /** Percentage of getData, 0 to 100; the rest are setData. */
   readonly readPercent: number;
   readonly valueBytes: number;

@@ -74,14 +74,15 @@ export class LoadGenerator<J extends Job> implements AsyncDisposable {
 
     const { exitCode, signal } = await this.#child;
     throw new Error(
-      this.#child.killed
+      this.#child.nodeChildProcess.killed
         ? "The load generator did not finish within its time limit"
         : `The load generator ended without a result, with ${signal ?? `exit code ${exitCode}`}`,
     );
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#child.connected) this.#child.disconnect();
+    const { nodeChildProcess } = this.#child;
+    if (nodeChildProcess.connected) nodeChildProcess.disconnect();
     await this.#child;
   }
 }

@@ -13,7 +13,7 @@ const TIMEOUT_MS = 20_000;
 
 /** The bench opens an IPC channel only to servers with the probe. */
 export function isProbed({ running }: Ensemble): boolean {
-  return running.every(({ child }) => child.connected);
+  return running.every(({ child }) => child.nodeChildProcess.connected);
 }
 
 /** Makes every probe begin a new measurement of stalls. */
@@ -60,7 +60,7 @@ export function askProbes<Request extends keyof ProbeAnswers>(
 }
 
 async function ask<Request extends keyof ProbeAnswers>(
-  { child }: ServerProcess,
+  { child: { nodeChildProcess: child } }: ServerProcess,
   request: Request,
 ): Promise<ProbeAnswers[Request]> {
   child.send(request);

@@ -63,7 +63,7 @@ function serve(socket: Socket): void {
 
   socket.setNoDelay(true);
   socket.on("error", () => socket.destroy());
-  socket.on("data", (chunk) => {
+  socket.on("data", (chunk: Buffer) => {
     if (!isConnected) {
       if (chunk.length === 4 && chunk.toString("latin1") === "srvr") {
         socket.end(SRVR);

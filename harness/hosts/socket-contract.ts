@@ -185,7 +185,7 @@ function testSending(open: Open): void {
 
       const slabs: OverwrittenSlab[] = [];
       const writes: Effect[] = [];
-      for (let at = 0; at < FLOOD.length; ) {
+      for (let at = 0; at < FLOOD.length;) {
         const size = sizes[writes.length % sizes.length]!;
         const slab = new OverwrittenSlab(Math.max(size, SLAB_BYTES));
         const length = FLOOD.copy(slab.memory, 0, at, at + size);

@@ -12,7 +12,7 @@ test("three servers elect a leader, and a client is served before and after its 
   first?.crash({ losesPower: true });
 
   // Without a leader, connections are lost and refused, so the application retries.
-  for (let done = false; !done; ) {
+  for (let done = false; !done;) {
     await ensemble.get(zk.setData("/a", Buffer.from("2"))).then(
       () => {
         done = true;

@@ -89,7 +89,7 @@ export function askAndHalfClose(
   socket.once(tls ? "secureConnect" : "connect", () => socket.end(request, "latin1"));
 
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk)).on("error", () => {});
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk)).on("error", () => {});
   return new Promise((resolve) => socket.on("close", () => resolve(chunks.join(""))));
 }
 

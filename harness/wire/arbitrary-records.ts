@@ -2,7 +2,7 @@
  * Generators ("arbitraries" of fast-check) for property tests of the wire format. They are derived
  * from the declarations of the jute records, so a new field is covered without a change here.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { SessionId, Zxid } from "../../spec/vocabulary.ts";
 import type { Field } from "../../src/common/protocol/jute/fields.ts";
 import type { RecordType } from "../../src/common/protocol/jute/record.ts";

@@ -66,7 +66,7 @@ export class TcpClient extends RawClient {
 
     // An error is followed by "close".
     socket.on("error", () => {});
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       this.received.push(chunk);
       if (this.passwd !== null) this.#dispatch();
       for (const check of this.#waiting) check();

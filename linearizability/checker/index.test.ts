@@ -182,7 +182,7 @@ test("all mistakes of a history are named at once", () => {
     { kind: "ok", id: 7 },
   ];
   const problems = [
-    "history:1: field proc: expected a non-negative integer, actual -1",
+    "history:1: field proc: expected a non-negative integer, got -1",
     expect.stringMatching(/^history:1: field args.path: expected a string starting with "\/"/),
     "history:1: field args.data: is missing",
     expect.stringMatching(/^history:2: field err: expected the name of an error/),

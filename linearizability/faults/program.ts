@@ -209,10 +209,10 @@ export class ProgramLoad implements Workload, Disposable {
 
     // Unlike the promise of execa, this event does not wait for processes in the background.
     let exit: string | null = null;
-    child.once("exit", (code, signal) => {
+    child.nodeChildProcess.once("exit", (code, signal) => {
       exit = code === null ? `signal ${signal}` : `exit code ${code}`;
     });
-    child.once("error", (error) => {
+    child.nodeChildProcess.once("error", (error) => {
       exit = `an error at its start: ${error.message}`;
     });
     await waitWhile(() => exit === null && context.running, Number.POSITIVE_INFINITY);

@@ -39,6 +39,7 @@
  */
 
 import * as S from "effect/Schema";
+import * as Struct from "effect/Struct";
 
 export const HISTORY_FORMAT = "zoetrope-history";
 export const HISTORY_VERSION = 1;
@@ -56,32 +57,33 @@ export function serverFolder(id: number): string {
   return `servers/${id}`;
 }
 
-const optional = <A>(schema: S.Schema<A>) => S.optionalWith(schema, { exact: true });
-const Count = S.Number.pipe(
-  S.filter((n) => Number.isInteger(n) && n >= 0, { description: "a non-negative integer" }),
+const optional = S.optionalKey;
+const Count = S.Number.check(
+  S.makeFilter((n) => Number.isInteger(n) && n >= 0, { expected: "a non-negative integer" }),
 );
+const NonNegative = S.Number.check(S.isGreaterThanOrEqualTo(0));
 const Strings = S.Array(S.String);
 const formatAndVersion = { format: S.Literal(HISTORY_FORMAT), version: S.Literal(HISTORY_VERSION) };
 
 /** The minimum of activity that a run must reach. A run in which little happened proves nothing. */
 const Floors = S.Struct({
   /** Number of operations answered with success or a definite error. */
-  completed: optional(S.NonNegative),
+  completed: optional(NonNegative),
 
   /** Number of elections after the first, counted by `server` lines with state "leading". */
-  leaderChanges: optional(S.NonNegative),
+  leaderChanges: optional(NonNegative),
 
   /** Requests per second during the load phase. */
-  offeredPerSecond: optional(S.NonNegative),
+  offeredPerSecond: optional(NonNegative),
 
   /**
    * Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal.
    */
-  recoveredShare: optional(S.NonNegative),
-  recoveryWithinMs: optional(S.NonNegative),
+  recoveredShare: optional(NonNegative),
+  recoveryWithinMs: optional(NonNegative),
 
   /** Share of operations with a known result, among those requested outside of faults. */
-  determinateShare: optional(S.NonNegative),
+  determinateShare: optional(NonNegative),
 });
 export type Floors = typeof Floors.Type;
 
@@ -98,7 +100,7 @@ export const RunManifest = S.Struct({
    * "white": the data directories are complete. "black": only the clients' view is known (a foreign
    * ensemble).
    */
-  box: S.Literal("white", "black"),
+  box: S.Literals(["white", "black"]),
   system: S.String,
 
   /**
@@ -112,7 +114,7 @@ export const RunManifest = S.Struct({
    * "zookeeper": the verdict counts only what ZooKeeper documents. Default: also what Zoetrope
    * promises.
    */
-  promises: S.optional(S.Literal("zookeeper", "zoetrope")),
+  promises: S.optional(S.Literals(["zookeeper", "zoetrope"])),
 
   /** The runs of one command have the same text here. */
   batch: S.optional(S.String),
@@ -192,36 +194,34 @@ const Program = S.Struct({
 export type Program = typeof Program.Type;
 
 /** The contents of `summary.json`. `command` and `skipped` are only for people. */
-export const RunSummary = S.partial(
-  S.Struct({
-    command: S.String,
+export const RunSummary = S.Struct({
+  command: S.String,
 
-    /** Problems of the servers that no injected fault explains, one sentence each. */
-    findings: Strings,
+  /** Problems of the servers that no injected fault explains, one sentence each. */
+  findings: Strings,
 
-    /** Failures of the test tools themselves. */
-    mishaps: Strings,
+  /** Failures of the test tools themselves. */
+  mishaps: Strings,
 
-    /** The parts of the run that could not be carried out. */
-    skipped: Strings,
+  /** The parts of the run that could not be carried out. */
+  skipped: Strings,
 
-    /** Why the run has ended early, if it has. */
-    failure: S.String,
+  /** Why the run has ended early, if it has. */
+  failure: S.String,
 
-    program: Program,
-  }),
-);
+  program: Program,
+}).mapFields(Struct.map(S.optional));
 
 /** Sizes in bytes of all logs and snapshots, by their path in the run folder. */
-export const FileSizes = S.Record({ key: S.String, value: Count });
+export const FileSizes = S.Record(S.String, Count);
 
 // ---- operations
 //
 // Values from servers need only have the right type: a wrong value is a violation, not a damaged
 // file.
 
-const Session = S.String.pipe(S.pattern(/^0x[0-9a-f]{1,16}$/i));
-const path = S.String.pipe(S.startsWith("/"));
+const Session = S.String.check(S.isPattern(/^0x[0-9a-f]{1,16}$/i));
+const path = S.String.check(S.isStartingWith("/"));
 const data = S.NullOr(S.String);
 /** -1 matches any version. */
 const version = S.Int;
@@ -243,8 +243,10 @@ const Stat = S.Struct({
 });
 export type StatRecord = typeof Stat.Type;
 
+const PartialStat = Stat.mapFields(Struct.map(optional)).annotate({ identifier: "a Stat" });
+
 /** An answer may omit its Stat, or any of its fields. The checker then checks less. */
-const stat = optional(S.partialWith(Stat, { exact: true }).annotations({ identifier: "a Stat" }));
+const stat = optional(PartialStat);
 
 export const MODES = [
   "persistent",
@@ -261,7 +263,7 @@ export type CreateMode = (typeof MODES)[number];
 const CreateArgs = S.Struct({
   path,
   data,
-  mode: S.Literal(...MODES),
+  mode: S.Literals(MODES),
   ttlMs: optional(Count),
   acl: optional(acl),
 });
@@ -271,34 +273,34 @@ const SetDataArgs = S.Struct({ path, data, version });
 /** `watch`: a watch is set if the reply is a success, or NONODE for `exists`. */
 const ReadArgs = S.Struct({ path, watch: optional(S.Boolean) });
 
-const Nothing: S.Schema<Readonly<Record<string, never>>> = S.Struct({});
+const Nothing: S.Codec<Readonly<Record<string, never>>> = S.Struct({});
 
 /** One operation within a multi. */
-const SubOperation = S.Union(
+const SubOperation = S.Union([
   S.Struct({ op: S.Literal("create"), args: CreateArgs }),
   S.Struct({ op: S.Literal("delete"), args: VersionArgs }),
   S.Struct({ op: S.Literal("setData"), args: SetDataArgs }),
   S.Struct({ op: S.Literal("check"), args: VersionArgs }),
-);
+]);
 export type SubOperation = typeof SubOperation.Type;
 
 /** The fields that a checkStat compares. Those that are left out match any value. */
-const CheckStatArgs = S.Struct({ path, version, stat: S.partialWith(Stat, { exact: true }) });
+const CheckStatArgs = S.Struct({ path, version, stat: PartialStat });
 
 /** One operation within a multi that may have those of ClickHouse Keeper. */
-const KeeperOperation = S.Union(
+const KeeperOperation = S.Union([
   SubOperation,
   S.Struct({ op: S.Literal("createIfNotExists"), args: CreateArgs }),
   S.Struct({ op: S.Literal("tryRemove"), args: VersionArgs }),
   S.Struct({ op: S.Literal("removeRecursive"), args: S.Struct({ path, limit: Count }) }),
   S.Struct({ op: S.Literal("checkNotExists"), args: VersionArgs }),
   S.Struct({ op: S.Literal("checkStat"), args: CheckStatArgs }),
-);
+]);
 export type KeeperOperation = typeof KeeperOperation.Type;
 
 const FilteredListArgs = S.Struct({
   path,
-  kind: S.Literal("all", "persistent", "ephemeral"),
+  kind: S.Literals(["all", "persistent", "ephemeral"]),
   watch: optional(S.Boolean),
   withStat: optional(S.Boolean),
   withData: optional(S.Boolean),
@@ -331,7 +333,7 @@ const WatchLists = S.Struct({
 });
 export type WatchLists = typeof WatchLists.Type;
 
-const WatchType = S.Literal("children", "data", "any", "persistent", "persistentRecursive");
+const WatchType = S.Literals(["children", "data", "any", "persistent", "persistentRecursive"]);
 export type WatchType = typeof WatchType.Type;
 
 /** `id` is the identity that the login gives, if it is known. It never has a password. */
@@ -339,7 +341,7 @@ const LoginArgs = S.Struct({ scheme: S.String, id: optional(S.String) });
 export type LoginArgs = typeof LoginArgs.Type;
 
 /** The field `args` of an operation's `invoke` line, and the field `res` of its `ok` line. */
-const operation = <Args, Res>(args: S.Schema<Args>, res: S.Schema<Res>) => ({
+const operation = <Args, Res>(args: S.Codec<Args>, res: S.Codec<Res>) => ({
   invoke: S.Struct({ args }),
   ok: S.Struct({ res }),
 });
@@ -359,7 +361,7 @@ const OPERATIONS = {
   getACL: operation(ReadArgs, S.Struct({ acl, stat })),
   sync: operation(ReadArgs, Nothing),
   addWatch: operation(
-    S.Struct({ path, mode: S.Literal("persistent", "persistentRecursive") }),
+    S.Struct({ path, mode: S.Literals(["persistent", "persistentRecursive"]) }),
     Nothing,
   ),
   removeWatches: operation(S.Struct({ path, type: WatchType }), Nothing),
@@ -405,16 +407,16 @@ export type Arguments = Operation["args"];
 export type Result = Schemas[OpName]["ok"]["Type"]["res"];
 
 /** The schema of an `invoke` line accepts any arguments, so the reader decodes them with this. */
-export function argumentsSchema(op: OpName): S.Schema<{ readonly args: Arguments }> {
-  return OPERATIONS[op].invoke as S.Schema.AnyNoContext;
+export function argumentsSchema(op: OpName): S.Codec<{ readonly args: Arguments }> {
+  return OPERATIONS[op].invoke;
 }
 
 /**
  * An `ok` line does not name its operation, so the reader decodes its result when it has found the
  * request.
  */
-export function resultSchema(op: OpName): S.Schema<{ readonly res: Result }> {
-  return OPERATIONS[op].ok as S.Schema.AnyNoContext;
+export function resultSchema(op: OpName): S.Codec<{ readonly res: Result }> {
+  return OPERATIONS[op].ok;
 }
 
 // ---- lines
@@ -425,13 +427,13 @@ export function resultSchema(op: OpName): S.Schema<{ readonly res: Result }> {
 const line = <const Kind extends string, Fields extends S.Struct.Fields>(
   kind: Kind,
   fields: Fields,
-) => S.Struct({ kind: S.Literal(kind), t: S.NonNegative, ...fields });
+) => S.Struct({ kind: S.Literal(kind), t: NonNegative, ...fields });
 
 export const Header = S.Struct({
   kind: S.Literal("header"),
   ...formatAndVersion,
   /** Wall clock in ms since 1970 at t = 0, to compare with the times in txns. */
-  startedAt: S.NonNegative,
+  startedAt: NonNegative,
 
   /** Whether the recorded clients work in a new tree, or below a new znode. Default: true. */
   beginsEmpty: optional(S.Boolean),
@@ -443,7 +445,7 @@ export const Header = S.Struct({
    * The recorder writes every argument. So one that is missing is a mistake, and has no default.
    */
   complete: optional(S.Boolean),
-}).annotations({ identifier: "the header of a history" });
+}).annotate({ identifier: "the header of a history" });
 
 /** The client and its connection. */
 const where = {
@@ -477,18 +479,18 @@ const request = {
  */
 const Invoke = line("invoke", {
   ...request,
-  op: S.Literal(...(Object.keys(OPERATIONS) as OpName[])),
-  args: S.make<Arguments>(S.Object.ast),
+  op: S.Literals(Object.keys(OPERATIONS) as OpName[]),
+  args: S.make<S.Codec<Arguments>>(S.ObjectKeyword.ast),
 });
 export type Invoke = typeof Invoke.Type;
 
 /** The connection is the one that answered, and the zxid is ReplyHeader.zxid. */
 const completion = {
   ...request,
-  zxid: S.Number.pipe(S.lessThanOrEqualTo(Number.MAX_SAFE_INTEGER)),
+  zxid: S.Number.check(S.isLessThanOrEqualTo(Number.MAX_SAFE_INTEGER)),
 };
 
-const Ok = line("ok", { ...completion, res: S.make<Result>(S.Object.ast) });
+const Ok = line("ok", { ...completion, res: S.make<S.Codec<Result>>(S.ObjectKeyword.ast) });
 
 /**
  * An error in a reply, or a request that was certainly never sent (zxid -1). `err` is a name of
@@ -516,7 +518,7 @@ export const EVENT_TYPES = ["created", "deleted", "dataChanged", "childrenChange
  */
 const WatchEvent = line("event", {
   ...where,
-  type: S.Literal(...EVENT_TYPES),
+  type: S.Literals(EVENT_TYPES),
   path,
   /** From the header: the zxid of the cause, or -1 from servers before 3.9. */
   zxid: S.Number,
@@ -537,7 +539,7 @@ const Connection = line("conn", {
    *
    * undecodable: the recorder has not understood a frame, and ignores the rest of the connection.
    */
-  state: S.Literal(
+  state: S.Literals([
     "connecting",
     "resuming",
     "undecodable",
@@ -548,7 +550,7 @@ const Connection = line("conn", {
     "closed",
     "authFailed",
     "vanished",
-  ),
+  ]),
 
   /** Timeout granted by the server; only with "connected". */
   timeoutMs: optional(S.Number),
@@ -573,7 +575,7 @@ export type Connection = typeof Connection.Type;
 const Fault = line("fault", {
   fault: S.String,
   nemesis: S.String,
-  action: S.Literal("inject", "heal", "point", "skipped"),
+  action: S.Literals(["inject", "heal", "point", "skipped"]),
   targets: S.Array(Count),
   /** One sentence. */
   detail: S.String,
@@ -583,7 +585,7 @@ export type Fault = typeof Fault.Type;
 /** A change in the role of a server, or in the state of its process. */
 const ServerLine = line("server", {
   server: Count,
-  state: S.Literal(
+  state: S.Literals([
     "started",
     "looking",
     "following",
@@ -593,7 +595,7 @@ const ServerLine = line("server", {
     "killed",
     "paused",
     "resumed",
-  ),
+  ]),
   /** Only with "leading". */
   epoch: optional(S.Number),
   detail: optional(S.String),
@@ -604,7 +606,7 @@ export type ServerLine = typeof ServerLine.Type;
  * load: requests with faults. heal: requests without faults. final: synced reads and digests, then
  * the end.
  */
-const Phase = line("phase", { phase: S.Literal("load", "heal", "final") });
+const Phase = line("phase", { phase: S.Literals(["load", "heal", "final"]) });
 export type Phase = typeof Phase.Type;
 
 /**
@@ -617,7 +619,7 @@ export type Digest = typeof Digest.Type;
 /** The last line. `lines` is the total number of lines, including this one. */
 const End = line("end", { lines: Count });
 
-export const Line = S.Union(
+export const Line = S.Union([
   Header,
   Invoke,
   Ok,
@@ -630,5 +632,5 @@ export const Line = S.Union(
   Phase,
   Digest,
   End,
-).annotations({ identifier: "a line of a history" });
+]).annotate({ identifier: "a line of a history" });
 export type Line = typeof Line.Type;

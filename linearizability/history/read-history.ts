@@ -5,8 +5,7 @@
  */
 
 import { statSync } from "node:fs";
-import { decodeSync } from "effect/ParseResult";
-import type { Schema } from "effect/Schema";
+import { type Codec, decodeSync } from "effect/Schema";
 import { decodeAllFields, parseJson, readLines } from "../../src/cli/json-files.ts";
 import { required } from "../../src/common/assert.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
@@ -200,7 +199,7 @@ class HistoryReader {
     if (isAnswer || kind === "invoke") this.#latestUs = Math.max(this.#latestUs, t);
   }
 
-  #decode<A, I>(schema: Schema<A, I>, value: unknown): A | null {
+  #decode<A, I>(schema: Codec<A, I>, value: unknown): A | null {
     return decodeAllFields(schema, value, (field, problem) => this.#refuse(field, problem));
   }
 

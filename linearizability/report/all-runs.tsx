@@ -16,7 +16,7 @@ const ALL_RUNS_FILE = "all-runs.html";
 
 /** What this page needs of a `report.json`. */
 const Report = S.Struct({
-  verdict: S.Literal("valid", "violation", "unknown"),
+  verdict: S.Literals(["valid", "violation", "unknown"]),
   sentence: S.String,
   run: S.Struct({ system: S.String, workloads: S.Array(S.String), nemeses: S.Array(S.String) }),
   figures: S.Struct({ operations: S.Number }),

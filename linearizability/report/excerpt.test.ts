@@ -2,7 +2,7 @@
  * No excerpt of a valid history is a violation. Otherwise a report could show one that never
  * happened.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
 import { checkHistory } from "../checker/check-history.ts";
@@ -22,7 +22,7 @@ const LOST_DELETE_OF_A_PARENT = 1_336_213_230;
 
 test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as const))(
   "%s",
-  (_, mix) => {
+  async (_, mix) => {
     const property = fc.property(fc.noShrink(fc.noBias(fc.nat())), (seed) => {
       const random = new Random(seed);
       const lines: Line[] = [];
@@ -50,6 +50,6 @@ test.each([everything, smallMix, familyMix].map((mix) => [mix.name, mix] as cons
       }
     });
     const numRuns = Number(process.env["EXCERPT_RUNS"] ?? 30);
-    fc.assert(property, { numRuns, examples: [[LOST_DELETE_OF_A_PARENT]] });
+    await fc.assert(property, { numRuns, examples: [[LOST_DELETE_OF_A_PARENT]] });
   },
 );

@@ -6,7 +6,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaSync } from "execa";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { checkRecorded } from "../checker/check-run.ts";
@@ -36,7 +36,7 @@ function judge(...corruptions: Pick<Corruption, "at" | "lines">[]) {
   return checkRecorded({ ...historyOf(lines as Line[]), ending: "whole" }, run);
 }
 
-test("the headline marks a corrupted answer or event, or shows it beside the marked one", () => {
+test("the headline marks a corrupted answer or event, or shows it beside the marked one", async () => {
   const leadsWithIt = fc.property(corruptionsOf(recorded), (corruption) => {
     const judgement = judge(corruption);
 
@@ -58,7 +58,7 @@ test("the headline marks a corrupted answer or event, or shows it beside the mar
     }
     expect(text).not.toMatch(/failed with OK|undefined|NaN/);
   });
-  fc.assert(leadsWithIt, { numRuns: 25 });
+  await fc.assert(leadsWithIt, { numRuns: 25 });
 });
 
 test("an early lost event comes before later violations of any rule", () => {
@@ -79,7 +79,7 @@ test("an early lost event comes before later violations of any rule", () => {
   expect(anomalies).toContain("event without a watch");
 });
 
-test("a request that timed out may have set or removed its watch", () => {
+test("a request that timed out may have set or removed its watch", async () => {
   const isAboutWatch = (line: Line) =>
     line.kind === "invoke" &&
     (line.op === "addWatch" ||
@@ -95,5 +95,5 @@ test("a request that timed out may have set or removed its watch", () => {
     );
     expect(judge(...timeouts).violations.slice(0, 1)).toEqual([]);
   });
-  fc.assert(staysValid, { numRuns: 5 });
+  await fc.assert(staysValid, { numRuns: 5 });
 });

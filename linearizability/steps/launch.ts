@@ -64,6 +64,6 @@ interface Ended {
 function resultOf({ failed, stdout, stderr, shortMessage }: Ended): StepCheck {
   if (failed) return { result: "failed", why: stderr || shortMessage! };
 
-  const checked = S.decodeSync(S.parseJson(CheckedSteps))(stdout);
+  const checked = S.decodeSync(S.fromJsonString(CheckedSteps))(stdout);
   return { result: "checked", checked };
 }

@@ -44,7 +44,7 @@ export const CheckedSteps = S.Struct({
   uncovered: S.Array(S.String),
 
   /** By chart and transition: how often the servers have taken it. */
-  taken: S.Record({ key: S.String, value: S.Record({ key: S.String, value: S.Number }) }),
+  taken: S.Record(S.String, S.Record(S.String, S.Number)),
   wrong: S.NullOr(WrongStep),
   tookMs: S.Number,
 });

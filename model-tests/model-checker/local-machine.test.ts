@@ -1,13 +1,13 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { LocalMachine, PairMemo } from "./local-machine.ts";
 
-test("a pair memo keeps all values while it grows", () => {
+test("a pair memo keeps all values while it grows", async () => {
   const pairs = fc.uniqueArray(fc.tuple(fc.nat(5000), fc.nat(5000)), {
     selector: ([a, b]) => `${a},${b}`,
     maxLength: 3000,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(pairs, (keys) => {
       const memo = new PairMemo();
       keys.forEach(([a, b], value) => {

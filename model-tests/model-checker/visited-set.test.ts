@@ -1,10 +1,10 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { VisitedSet } from "./visited-set.ts";
 
-test("the set distinguishes new and known fingerprints while it grows", () => {
+test("the set distinguishes new and known fingerprints while it grows", async () => {
   const half = fc.integer({ min: -3, max: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(half, half)), (fingerprints) => {
       const set = new VisitedSet(true, 4);
       const oracle = new Map<string, number>();

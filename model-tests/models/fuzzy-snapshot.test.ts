@@ -3,7 +3,7 @@
  * txns fall between its slices, loading it and replaying the txns after its zxid must give the same
  * tree as replaying all txns (verification property I9).
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { digestOf, dumpDatabase, performAll, steps } from "../../harness/fixtures/tree-fixtures.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
@@ -124,12 +124,12 @@ function expectSame(actual: Database, expected: Database): void {
   expect(actual.lastProcessedZxid).toBe(expected.lastProcessedZxid);
 }
 
-function checkEveryCut(
+async function checkEveryCut(
   begin: (database: Database) => Slicer,
   histories: fc.Arbitrary<readonly Txn[]>,
   { mayMissAcls = false } = {},
-): void {
-  fc.assert(
+): Promise<void> {
+  await fc.assert(
     fc.property(histories, cuts, chunkSizes, (txns, cut, sizes) => {
       const { database, body, zxid, atEnd } = run(txns, cut, begin);
 
@@ -153,20 +153,20 @@ function checkEveryCut(
 }
 
 describe("a fuzzy snapshot and the txns after its zxid", () => {
-  test("give the same tree as all txns, wherever the slices were divided", () => {
-    checkEveryCut(ourSnapshot, txnsWithWholeLists);
+  test("give the same tree as all txns, wherever the slices were divided", async () => {
+    await checkEveryCut(ourSnapshot, txnsWithWholeLists);
   });
 
-  test("do so too if a closeSession does not list all its nodes", () => {
-    checkEveryCut(ourSnapshot, txnsWithAnyList);
+  test("do so too if a closeSession does not list all its nodes", async () => {
+    await checkEveryCut(ourSnapshot, txnsWithAnyList);
   });
 
-  test("do so too if Java took the snapshot, whose nodes can be newer than its ACLs and sessions", () => {
-    checkEveryCut(javaSnapshot, txnsWithWholeLists, { mayMissAcls: true });
+  test("do so too if Java took the snapshot, whose nodes can be newer than its ACLs and sessions", async () => {
+    await checkEveryCut(javaSnapshot, txnsWithWholeLists, { mayMissAcls: true });
   });
 
-  test("without concurrent txns, the snapshot alone is the tree", () => {
-    fc.assert(
+  test("without concurrent txns, the snapshot alone is the tree", async () => {
+    await fc.assert(
       fc.property(listedSteps, chunkSizes, (all, sizes) => {
         const database = newDatabase();
         for (const txn of performAll(all).txns) database.apply(txn);

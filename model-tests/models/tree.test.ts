@@ -2,7 +2,7 @@
  * Compares the production Database with the reference model: the same writes must give the same
  * results and the same tree.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test, vi } from "vitest";
 import { codeOf } from "../../harness/fixtures/model-txns.ts";
 import {
@@ -28,8 +28,8 @@ vi.setConfig({ testTimeout: 120_000 });
 const newDatabase = () => new Database({ extendedTypes: true });
 
 describe("the tree and its model", () => {
-  test("give the same results and the same tree", () => {
-    fc.assert(
+  test("give the same results and the same tree", async () => {
+    await fc.assert(
       fc.property(steps(60), (all) => {
         const database = newDatabase();
         const model = new ZnodeTree();
@@ -47,8 +47,8 @@ describe("the tree and its model", () => {
     );
   });
 
-  test("notify watchers of the same changes in the same order", () => {
-    fc.assert(
+  test("notify watchers of the same changes in the same order", async () => {
+    await fc.assert(
       // With a list, the order of deletions in closeSession is defined.
       fc.property(steps(30, { listed: true }), (all) => {
         const notified = new Map<string, string[]>();
@@ -84,8 +84,8 @@ describe("the tree and its model", () => {
   // A closeSession without a list (in logs of old servers) cannot be replayed over its own result,
   // since a deleted node may have been created again by another session (ZOOKEEPER-3145). Our
   // leaders always write the list.
-  test("a log replayed over its own result changes nothing", () => {
-    fc.assert(
+  test("a log replayed over its own result changes nothing", async () => {
+    await fc.assert(
       fc.property(steps(40, { listed: true }), fc.nat(), (all, cut) => {
         const { txns } = performAll(all);
         const once = newDatabase();

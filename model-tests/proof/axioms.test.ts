@@ -1,5 +1,5 @@
 /** An axiom that is false of real logs or real quorums would make the proof worthless. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { EMPTY, Histories } from "../../linearizability/refinement/abstract-state/histories.ts";
 import {
@@ -42,8 +42,8 @@ const add = (
   txns: readonly (readonly [(typeof ZXIDS)[number], number])[],
 ): number => txns.reduce((before, txn) => histories.extend(before, ...txn), EMPTY);
 
-test("the axioms hold for any logs with reconfigs, and for majorities, groups and weights", () => {
-  fc.assert(
+test("the axioms hold for any logs with reconfigs, and for majorities, groups and weights", async () => {
+  await fc.assert(
     fc.property(logs, fc.tuple(config, config), (all, configs: QuorumConfig[]) => {
       const histories = new Histories();
       for (const txns of all) add(histories, txns);
@@ -66,8 +66,8 @@ test("the axioms hold for any logs with reconfigs, and for majorities, groups an
   );
 });
 
-test("a numbered history is a prefix of another exactly if its txns are", () => {
-  fc.assert(
+test("a numbered history is a prefix of another exactly if its txns are", async () => {
+  await fc.assert(
     fc.property(logs, (all) => {
       const histories = new Histories();
       const lists = [0, ...ZXIDS].flatMap((_, length) => all.map((txns) => txns.slice(0, length)));

@@ -100,14 +100,12 @@ export class Campaign {
         });
 
         worker.postMessage(schedule);
-        const outcome = (await answerOf(worker, { limitMs: MAX_RUN_MS, threads }).catch(
-          (error: Error) => {
-            // The thread hangs or has crashed, so the next run gets a new one.
-            void worker!.terminate();
-            worker = null;
-            return brokenOff(error);
-          },
-        )) as Outcome | CountedOutcome;
+        const outcome = (await answerOf(worker, MAX_RUN_MS).catch((error: Error) => {
+          // The thread hangs or has crashed, so the next run gets a new one.
+          void worker!.terminate();
+          worker = null;
+          return brokenOff(error);
+        })) as Outcome | CountedOutcome;
 
         this.#add(outcome);
         if ("reach" in outcome) steering?.ended(schedule, outcome);

@@ -8,7 +8,7 @@ import type { Random } from "../../src/testing/random.ts";
 
 /** Each group lists its members. Every voter is in exactly one group. */
 export const Groups = S.Array(
-  S.Array(S.Struct({ id: S.Int.pipe(S.positive()), weight: S.Int.pipe(S.nonNegative()) })),
+  S.Array(S.Struct({ id: S.Int.check(S.isGreaterThan(0)), weight: S.Natural })),
 );
 export type Groups = typeof Groups.Type;
 

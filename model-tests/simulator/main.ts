@@ -8,7 +8,6 @@ import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join, relative } from "node:path";
-import { setFlagsFromString } from "node:v8";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -344,12 +343,6 @@ async function explain(
   );
   console.log(`Replay: npm run check -- simulator --schedule ${shown}/schedule.json --verbose`);
   console.log("To keep it as a test, copy this schedule to model-tests/simulator/regressions.");
-}
-
-// The CPU profile is flat, so Node 20 would spend a third of the CPU time on optimizing it. Later
-// versions lack one of these flags.
-if (process.versions.node.startsWith("20.")) {
-  setFlagsFromString("--max-inlined-bytecode-size-cumulative=200 --interrupt-budget=500000");
 }
 
 await runTool(command, main);

@@ -3,7 +3,7 @@ import { Worker } from "node:worker_threads";
 import { expect, onTestFinished, test } from "vitest";
 import { answerOf } from "./run-limit.ts";
 
-const LIMIT = { limitMs: 1000, threads: 1 };
+const LIMIT_MS = 1000;
 
 /** Runs these statements in a worker, in place of a simulation. */
 async function run(statements: string): Promise<unknown> {
@@ -16,7 +16,7 @@ async function run(statements: string): Promise<unknown> {
   await once(worker, "message");
 
   worker.postMessage("a schedule");
-  return answerOf(worker, LIMIT);
+  return answerOf(worker, LIMIT_MS);
 }
 
 test("a run that gets no CPU for longer than the limit is not given up", async () => {

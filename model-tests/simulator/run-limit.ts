@@ -9,31 +9,23 @@ import type { Worker } from "node:worker_threads";
 /** A suspended process misses its checks, so a suspension of any length counts as one at most. */
 const CHECKS_PER_LIMIT = 60;
 
-export interface RunLimit {
-  readonly limitMs: number;
-
-  /** The number of workers. Node 20 tells only the CPU time of the whole process. */
-  readonly threads: number;
-}
-
 /**
  * Waits for the worker's next message.
  * @throws Error if the worker crashes, or uses up the limit
  */
-export async function answerOf(worker: Worker, { limitMs, threads }: RunLimit): Promise<unknown> {
+export async function answerOf(worker: Worker, limitMs: number): Promise<unknown> {
   const intervalMs = limitMs / CHECKS_PER_LIMIT;
-  const cpuAtStart = process.cpuUsage();
+  const cpuAtStart = cpuMsOf(worker);
   const giveUp = new AbortController();
   let loop = worker.performance.eventLoopUtilization();
   let idleMs = 0;
 
-  const timer = setInterval(() => {
+  const timer = setInterval(async () => {
     const earlier = loop;
     loop = worker.performance.eventLoopUtilization();
     idleMs += Math.min(loop.idle - earlier.idle, intervalMs);
 
-    const { user, system } = process.cpuUsage(cpuAtStart);
-    if ((user + system) / 1000 / threads > limitMs) {
+    if ((await cpuMsOf(worker)) - (await cpuAtStart) > limitMs) {
       giveUp.abort(new Error(`The run is in a loop: it has used ${limitMs / 1000} CPU seconds.`));
     } else if (idleMs > limitMs) {
       giveUp.abort(new Error(`The run hangs: it has had nothing to do for ${limitMs / 1000} s.`));
@@ -48,4 +40,12 @@ export async function answerOf(worker: Worker, { limitMs, threads }: RunLimit): 
   } finally {
     clearInterval(timer);
   }
+}
+
+/** Zero for a worker that has not started yet, or has ended. */
+function cpuMsOf(worker: Worker): Promise<number> {
+  return worker.cpuUsage().then(
+    ({ user, system }) => (user + system) / 1000,
+    () => 0,
+  );
 }

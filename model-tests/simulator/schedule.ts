@@ -129,31 +129,33 @@ export const TXN_TRIGGERS: Readonly<Record<string, (txn: Txn) => boolean>> = {
   "a new epoch": ({ zxid }) => zxid % 2 ** 32 === 1,
 };
 
-const Natural = S.Int.pipe(S.nonNegative());
-const oneOf = (names: Iterable<string>) => S.Literal(...names);
+const NonNegative = S.Number.check(S.isGreaterThanOrEqualTo(0));
+const Positive = S.Number.check(S.isGreaterThan(0));
+const PositiveInt = S.Int.check(S.isGreaterThan(0));
+const oneOf = (names: Iterable<string>) => S.Literals([...names]);
 
 const Step = S.Struct({
   /** Time since the step before. */
-  waitMs: S.NonNegative,
+  waitMs: NonNegative,
 
   /**
    * Ends the wait early: when the ensemble has recovered, when a server enters this state of the
    * peer chart, or after this number of turns in which a server's charts or files have changed.
    */
-  until: S.optional(S.Union(oneOf(["recovery", ...PHASES]), Natural)),
+  until: S.optional(S.Union([oneOf(["recovery", ...PHASES]), S.Natural])),
   operation: oneOf(OPERATION_NAMES),
 
   /** Counted from 0, and taken modulo the number of clients. */
-  client: Natural,
+  client: S.Natural,
 
-  server: S.Union(S.Literal(...AIMS), Natural),
+  server: S.Union([S.Literals(AIMS), S.Natural]),
 
   /** How long the fault lasts, unless a txn of the kind `endsAt` ends it earlier. */
-  holdMs: S.NonNegative,
+  holdMs: NonNegative,
   endsAt: S.optional(oneOf(Object.keys(TXN_TRIGGERS))),
 
   /** Seeds the operation's own random choices. */
-  seed: Natural,
+  seed: S.Natural,
 });
 export type Step = typeof Step.Type;
 
@@ -169,18 +171,18 @@ export const Schedule = S.Struct({
   operations: S.Array(oneOf(OPERATION_NAMES)),
 
   /** The longest wait and fault of a step that is drawn. */
-  longestMs: S.Positive,
+  longestMs: Positive,
 
   /** Whether the steps begin before the first election. */
   beginsCold: S.Boolean,
 
   /** After the steps, this fault hits as many servers as a quorum can spare, and stays. */
   lasting: S.NullOr(oneOf(AIMABLE)),
-  endings: S.Array(S.Literal(...ENDINGS)),
+  endings: S.Array(S.Literals(ENDINGS)),
 
   /** Number of clients, and the kinds of requests that they send (requests.ts). */
-  clients: S.Int.pipe(S.positive()),
-  mix: S.Literal(...MIXES),
+  clients: PositiveInt,
+  mix: S.Literals(MIXES),
 
   /** The kinds of requests that are favoured. By default, the seed decides. */
   topic: S.optional(oneOf(TOPIC_NAMES)),
@@ -192,18 +194,18 @@ export const Schedule = S.Struct({
   /** The internal size limits that are lowered, so that a small run reaches them. */
   thresholds: S.Array(oneOf(THRESHOLDS.keys())),
 
-  voters: S.Int.pipe(S.positive()),
-  observers: Natural,
+  voters: PositiveInt,
+  observers: S.Natural,
 
   /** By default, a majority of the voters is a quorum. */
   groups: S.optional(Groups),
-  tickTimeMs: S.Int.pipe(S.positive()),
-  syncLimitTicks: S.Int.pipe(S.positive()),
-  sessionMs: S.Int.pipe(S.positive()),
+  tickTimeMs: PositiveInt,
+  syncLimitTicks: PositiveInt,
+  sessionMs: PositiveInt,
 
   /** The longest one-way delay and the longest disk operation without faults. */
-  networkMs: S.Positive,
-  diskMs: S.Positive,
+  networkMs: Positive,
+  diskMs: Positive,
 
   /**
    * Whether the servers' traces are replayed through the charts, which doubles the cost of a run.
@@ -211,7 +213,7 @@ export const Schedule = S.Struct({
   checksTraces: S.Boolean,
 
   /** Seeds the delays of network and disks, and the clients' habits. */
-  seed: Natural,
+  seed: S.Natural,
 });
 export type Schedule = typeof Schedule.Type;
 

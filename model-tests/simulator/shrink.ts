@@ -2,7 +2,7 @@
  * Shrinks the schedule of a failing simulated run: it looks for one with fewer steps, features,
  * clients and servers that violates the same rule. fast-check chooses the parts to leave out.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Schedule } from "./schedule.ts";
 import { type Outcome, simulate } from "./simulate.ts";
 
@@ -44,13 +44,14 @@ export async function shrink(
     previous = JSON.stringify(smallest);
 
     // fast-check gets the whole list as an example that is known to fail, and shrinks it.
+    // Without its default plugins, it does not report that failure.
     for (const key of ["endings", "thresholds", "steps", "features"] as const) {
       const whole: unknown[] = [...smallest[key]];
-      const property = fc.asyncProperty(
+      const property = fc.property(
         fc.subarray(whole),
         async (part) => part !== whole && (await passes({ [key]: part })),
       );
-      await fc.check(property, { examples: [[whole]], numRuns: 1 });
+      await fc.assert(property, { examples: [[whole]], numRuns: 1, noDefaultPlugins: true });
     }
 
     if (smallest.lasting !== null) await passes({ lasting: null });

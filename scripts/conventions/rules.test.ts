@@ -124,7 +124,7 @@ const GLOBALS = [
   "console.log()",
   "process.exit()",
   "globalThis.process.exit()",
-  "fetch(url)",
+  "void fetch(url)",
 ];
 const ASYNCHRONOUS = [
   "await x",
@@ -132,7 +132,7 @@ const ASYNCHRONOUS = [
   "/** A. */\nexport async function f() {}",
   "f({ async m() {} })",
   "export class A {\n  /** B. */\n  async m() {}\n}",
-  "new Promise<void>(f)",
+  "void new Promise<void>(f)",
   "queueMicrotask(f)",
 ];
 const LINE_TRICKS = [
@@ -173,6 +173,7 @@ const CODE: readonly Case[] = [
   ["test/declarations.ts", "const a = 0, b = 0; f(a, b);", "lint/style/useSingleVarDeclarator"],
   ["test/assignments.ts", "a = b = 0;", "lint/style/noMultiAssign"],
   ["test/conditionals.ts", "f(a ? 1 : b ? 2 : 3);", "lint/style/noNestedTernary"],
+  ["test/floating.ts", "async function f() {} f();", "lint/nursery/noFloatingPromises"],
   ["spec/skip.test.ts", 'test.skip("x", () => {});', "lint/suspicious/noSkippedTests"],
   ["spec/only.test.ts", 'describe.only("x", () => {});', "lint/suspicious/noFocusedTests"],
   ["spec/bare.ts", 'import "./x";', "lint/correctness/useImportExtensions"],

@@ -22,14 +22,14 @@ export interface Coverage {
   taken(key: string): readonly CoverageSource[] | undefined;
 }
 
-const by = <A>(value: S.Schema<A>) => S.Record({ key: S.String, value });
+const by = <A>(value: S.Codec<A>) => S.Record(S.String, value);
 
 /** The schema of `COVERAGE_FILE`. All its tables are by the id of a chart. */
 export const CoverageData = S.Struct({
   /** The `fingerprintOf` each chart at the time of the measurement. */
   fingerprints: by(S.String),
 
-  charts: by(by(S.Array(S.Literal(...COVERAGE_SOURCES)))),
+  charts: by(by(S.Array(S.Literals(COVERAGE_SOURCES)))),
 
   /** The reasons why nothing takes a transition. */
   unfired: by(by(S.String)),

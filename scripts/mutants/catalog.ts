@@ -13,7 +13,7 @@ import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts
 
 /** The schema of a string that is the name of one of these. */
 const nameIn = (all: readonly { readonly name: string }[]) =>
-  S.Literal(...all.map(({ name }) => name));
+  S.Literals(all.map(({ name }) => name));
 
 const SourceMutant = S.Struct({
   name: S.String,
@@ -55,8 +55,10 @@ const SourceMutant = S.Struct({
   faults: S.optional(
     S.Struct({
       workloads: S.Array(nameIn(WORKLOADS)),
-      nemesis: S.String.pipe(
-        S.filter((list) => list.split(",").every(S.is(nameIn([...NEMESES, { name: NONE }])))),
+      nemesis: S.String.check(
+        S.makeFilter((list) => list.split(",").every(S.is(nameIn([...NEMESES, { name: NONE }]))), {
+          expected: "names of nemeses, separated by commas",
+        }),
       ),
       seed: S.Int,
       breaks: S.Array(S.String),

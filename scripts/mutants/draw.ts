@@ -141,6 +141,7 @@ function instrument(files: Parameters<Instrumenter["instrument"]>[0]) {
 
   return new Instrumenter(silentLogger).instrument(files, {
     plugins: null,
+    legacyDecorators: false,
     excludedMutations: [],
     ignorers: [],
   });

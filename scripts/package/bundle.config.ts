@@ -27,9 +27,6 @@ export default defineConfig({
   external: isInstalledWithUs(),
   plugins: [effectWithLicence()],
 
-  // As in tsconfig.json. Node 20 cannot parse `using`.
-  transform: { target: "es2022" },
-
   // The command's entry waits for the chunks that it imports on demand. If they imported shared
   // code from that entry, they would wait for it too, for ever.
   preserveEntrySignatures: "strict",

@@ -14,15 +14,7 @@
 
 /** The types of the logic. "Servers" is a set of servers. */
 export type Sort =
-  | "Bool"
-  | "Time"
-  | "Server"
-  | "Servers"
-  | "Epoch"
-  | "History"
-  | "Phase"
-  | "Round"
-  | "Session";
+  "Bool" | "Time" | "Server" | "Servers" | "Epoch" | "History" | "Phase" | "Round" | "Session";
 
 /** A logical variable: a parameter of an action, or a quantified variable. */
 export interface Name<S extends Sort = Sort> {

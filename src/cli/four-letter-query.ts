@@ -25,7 +25,7 @@ export function askFourLetterWord(
     );
 
     socket.on(tls === undefined ? "connect" : "secureConnect", () => socket.write(word));
-    socket.on("data", (chunk) => chunks.push(chunk));
+    socket.on("data", (chunk: Buffer) => chunks.push(chunk));
     socket.on("error", reject);
     socket.on("close", () => resolve(Buffer.concat(chunks).toString()));
   });

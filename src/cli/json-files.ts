@@ -8,9 +8,8 @@
  */
 import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
 import { StringDecoder } from "node:string_decoder";
-import * as ParseResult from "effect/ParseResult";
-import type { Schema } from "effect/Schema";
-import * as AST from "effect/SchemaAST";
+import type { Codec } from "effect/Schema";
+import { decodeUnknownResult, encodeSync } from "effect/SchemaParser";
 import {
   findNodeAtLocation,
   getLocation,
@@ -19,26 +18,27 @@ import {
   parseTree,
 } from "jsonc-parser";
 import { FileFormatError } from "../common/errors.ts";
+import { fieldName, problemsOf } from "./schema-problems.ts";
 
-/** A message quotes the wrong value, which may be huge. */
-const MAX_MESSAGE_LENGTH = 240;
+const FIRST_FIELD = { errors: "first", reportInput: true } as const;
+const ALL_FIELDS = { errors: "all", reportInput: true } as const;
 
 /**
  * Reads a file that contains one JSON value.
  * @throws FileFormatError, and errors of the file system
  */
-export function readJsonFile<A, I>(schema: Schema<A, I>, file: string): A {
+export function readJsonFile<A, I>(schema: Codec<A, I>, file: string): A {
   return decodeJson(schema, readFileSync(file, "utf8"), file, 1);
 }
 
-/** Writes one JSON value, whose keys keep their order. */
+/** Writes one JSON value. */
 export function writeJsonFile<A, I>(
-  schema: Schema<A, I>,
+  schema: Codec<A, I>,
   file: string,
   value: NoInfer<A>,
   indent = 2,
 ): void {
-  const encoded = ParseResult.encodeSync(schema)(value, { propertyOrder: "original" });
+  const encoded = encodeSync(schema)(value);
   writeFileSync(file, `${JSON.stringify(encoded, null, indent)}\n`);
 }
 
@@ -46,12 +46,7 @@ export function writeJsonFile<A, I>(
  * Parses and decodes a text that begins in this line of the file.
  * @throws FileFormatError
  */
-export function decodeJson<A, I>(
-  schema: Schema<A, I>,
-  text: string,
-  file: string,
-  line: number,
-): A {
+export function decodeJson<A, I>(schema: Codec<A, I>, text: string, file: string, line: number): A {
   return decodeValue(schema, parseJson(text, file, line), file, line, text);
 }
 
@@ -81,20 +76,14 @@ export function parseJson(text: string, file: string, line: number): unknown {
  * Decodes a value. If that fails, it calls `refuse` once for each wrong field, and returns null.
  */
 export function decodeAllFields<A, I>(
-  schema: Schema<A, I>,
+  schema: Codec<A, I>,
   value: unknown,
   refuse: (field: string, problem: string) => void,
 ): A | null {
-  const result = ParseResult.decodeUnknownEither(schema)(value, { errors: "all" });
-  if (result._tag === "Right") return result.right;
+  const result = decodeUnknownResult(schema)(value, ALL_FIELDS);
+  if (result._tag === "Success") return result.success;
 
-  const messages = new Map<string, string[]>();
-  for (const { path, message } of ParseResult.ArrayFormatter.formatIssueSync(result.left)) {
-    const field = fieldName(path as JSONPath);
-    messages.set(field, [...(messages.get(field) ?? []), message]);
-  }
-
-  for (const [field, ofField] of messages) refuse(field, combineMessages(ofField));
+  for (const { field, message } of problemsOf(result.failure)) refuse(field, message);
   return null;
 }
 
@@ -103,74 +92,17 @@ export function decodeAllFields<A, I>(
  * @throws FileFormatError
  */
 function decodeValue<A, I>(
-  schema: Schema<A, I>,
+  schema: Codec<A, I>,
   value: unknown,
   file: string,
   line: number,
   text: string,
 ): A {
-  const result = ParseResult.decodeUnknownEither(schema)(value);
-  if (result._tag === "Right") return result.right;
+  const result = decodeUnknownResult(schema)(value, FIRST_FIELD);
+  if (result._tag === "Success") return result.success;
 
-  // Only the first wrong field is reported.
-  const issue = issueOfVariant(result.left);
-  const problems = ParseResult.ArrayFormatter.formatIssueSync(issue);
-  const path = problems[0]!.path as JSONPath;
-  const field = fieldName(path);
-  const messages = problems
-    .filter((problem) => fieldName(problem.path as JSONPath) === field)
-    .map((problem) => problem.message);
-
-  const fieldLine = line + linesBefore(text, offsetOf(text, path));
-  const fieldWithTitle = `${field}${elementTitle(issue, path)}`;
-  throw new FileFormatError(file, fieldLine, fieldWithTitle, combineMessages(messages));
-}
-
-/**
- * A union reports one problem for each alternative: `Expected "a", actual 1` and `Expected "b",
- * actual 1`. This combines them into `expected "a" | "b", actual 1`, and limits the length.
- */
-function combineMessages(messages: readonly string[]): string {
-  const combined = messages
-    .map((message) => message.replace(/^Expected/, "expected"))
-    .reduce(
-      (all, next) => `${all.replace(/, actual .*/s, "")} | ${next.replace(/^expected /, "")}`,
-    );
-
-  if (combined.length <= MAX_MESSAGE_LENGTH) return combined;
-  return `${combined.slice(0, MAX_MESSAGE_LENGTH)}…`;
-}
-
-/**
- * A union of tuples, such as the lines of a trace, reports an issue for each variant. This picks
- * the issue of the variant that the value was meant to be: the one whose literal elements match.
- */
-function issueOfVariant(issue: ParseResult.ParseIssue): ParseResult.ParseIssue {
-  const { actual } = issue;
-  if (issue._tag !== "Composite" || !Array.isArray(actual)) return issue;
-
-  const matchesLiteral = ({ type }: AST.Type, at: number): boolean =>
-    !AST.isLiteral(type) || type.literal === actual[at];
-  const variants = [issue.issues].flat();
-  return variants.find((variant) => tupleOf(variant)?.elements.every(matchesLiteral)) ?? issue;
-}
-
-function tupleOf(issue: ParseResult.ParseIssue): AST.TupleType | null {
-  return issue._tag === "Composite" && AST.isTupleType(issue.ast) ? issue.ast : null;
-}
-
-/** The elements of a tuple have no keys, so they are named by their titles. */
-function elementTitle(issue: ParseResult.ParseIssue, path: JSONPath): string {
-  const title = tupleOf(issue)?.elements[Number(path[0])]?.annotations[AST.TitleAnnotationId];
-  return title === undefined || path.length > 1 ? "" : ` (${title})`;
-}
-
-/** A path as a text: `args.ops[1].path`. */
-function fieldName(path: JSONPath): string {
-  const parts = path
-    .filter((key) => key !== "")
-    .map((key) => (typeof key === "number" ? `[${key}]` : `.${key}`));
-  return parts.join("").replace(/^\./, "");
+  const { path, field, message } = problemsOf(result.failure)[0]!;
+  throw new FileFormatError(file, line + linesBefore(text, offsetOf(text, path)), field, message);
 }
 
 /** Position of a field in the text; for a missing field, that of the object that lacks it. */

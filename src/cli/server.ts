@@ -79,7 +79,7 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
     return 1;
   } finally {
     // An open IPC channel would keep the process alive.
-    if (process.connected === true) process.removeAllListeners("disconnect").disconnect();
+    if (process.connected === true) process.removeAllListeners("disconnect").disconnect!();
 
     // So would lines of the log that wait for a reader that has stalled.
     setTimeout(() => process.exit(), LAST_LINES_LIMIT_MS).unref();

@@ -7,7 +7,7 @@ import { followNode, joinGroup } from "./recipes/index.ts";
 
 const SCHEMAS = {
   zod: z.object({ port: z.number() }),
-  effect: S.standardSchemaV1(S.Struct({ port: S.Number })),
+  effect: S.toStandardSchemaV1(S.Struct({ port: S.Number })),
 };
 
 test.for(["zod", "effect"] as const)(
@@ -41,7 +41,7 @@ test.for(["zod", "effect"] as const)(
 test("a schema of effect that was not converted is named as the mistake", async (t) => {
   const zk = (await TestEnsemble.for(t)).connect();
   expect(() => zk.set("/a", 1 as never, { as: S.Number as never })).toThrow(
-    "Schema.standardSchemaV1",
+    "Schema.toStandardSchemaV1",
   );
 });
 

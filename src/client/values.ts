@@ -22,11 +22,10 @@ export interface SchemaIssue {
 
 /** What a schema says about a value: either the parsed value, or the issues. */
 export type SchemaResult<T> =
-  | { readonly value: T; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /**
- * A schema of zod, valibot or arktype, or `Schema.standardSchemaV1(…)` of effect
+ * A schema of zod, valibot or arktype, or `Schema.toStandardSchemaV1(…)` of effect
  * (standardschema.dev).
  */
 export interface StandardSchema<Input = unknown, Output = Input> {
@@ -91,7 +90,7 @@ export interface NodeValue<T> {
 export const FORMAT: ArgumentType = {
   description:
     `"bytes", "text", "json" or a Standard Schema, ` +
-    "such as zod's or Schema.standardSchemaV1(…) of effect",
+    "such as zod's or Schema.toStandardSchemaV1(…) of effect",
   accepts: (value) =>
     value === "bytes" || value === "text" || value === "json" || "~standard" in Object(value),
 };
@@ -292,10 +291,7 @@ export async function updateValue<F extends Format>(
   // After a conflict, the updates of this client go on one at a time. If they all tried again at
   // once, n of them would need about n * n attempts.
   const predecessors = retryQueues.get(path);
-  let finish = (): void => {};
-  const finished = new Promise<void>((resolve) => {
-    finish = resolve;
-  });
+  const { promise: finished, resolve: finish } = Promise.withResolvers<void>();
   const tail: Promise<unknown> = Promise.all([predecessors, finished]).then(() => {
     if (retryQueues.get(path) === tail) retryQueues.delete(path);
   });

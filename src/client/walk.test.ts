@@ -1,6 +1,6 @@
 /** The order of a walk, and how much it reads before it is needed. */
 import { Readable } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { childPath } from "./paths.ts";
 import type { Stat } from "./replies.ts";
@@ -27,7 +27,7 @@ function treeOf(countAt: (path: string) => number) {
 test("a walk has the order of a plain recursion", async () => {
   const widths = fc.array(fc.constantFrom(0, 1, 2, 3, 255, 300), { maxLength: 12 });
 
-  const property = fc.asyncProperty(widths, fc.boolean(), async (byDepth, childrenFirst) => {
+  const property = fc.property(widths, fc.boolean(), async (byDepth, childrenFirst) => {
     // On each level, the child "0" has the drawn number of children, and "2" has one.
     const countAt = (path: string): number => {
       if (/^(\/0)+$/.test(path)) return byDepth[path.length / 2 - 1] ?? 0;

@@ -9,12 +9,7 @@ import { parentOf } from "./paths.ts";
 
 /** Connection state of the session as the application sees it (Watcher.Event.KeeperState). */
 export type SessionState =
-  | "Disconnected"
-  | "SyncConnected"
-  | "AuthFailed"
-  | "ConnectedReadOnly"
-  | "Expired"
-  | "Closed";
+  "Disconnected" | "SyncConnected" | "AuthFailed" | "ConnectedReadOnly" | "Expired" | "Closed";
 
 /**
  * What a watch event reports. "None" concerns no node: the session has ended, or a loop of `watch`

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   connected,
@@ -29,7 +29,7 @@ describe("requests and replies", () => {
 
   test("replies are the same however the stream is divided", async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1, maxLength: 60 }),
         async (cuts) => {
           const runtime = connected();

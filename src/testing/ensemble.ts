@@ -32,9 +32,7 @@ const UNITS: Readonly<Record<string, number>> = { ms: 1, s: 1000, min: 60_000, h
 
 /** Milliseconds, or a number with a unit: "250 ms", "30 s", "5 min", "1 h". */
 export type Duration =
-  | number
-  | `${number} ${"ms" | "s" | "min" | "h"}`
-  | `${number}${"ms" | "s" | "min" | "h"}`;
+  number | `${number} ${"ms" | "s" | "min" | "h"}` | `${number}${"ms" | "s" | "min" | "h"}`;
 
 /** @throws RangeError if the duration is malformed */
 function milliseconds(duration: Duration): number {

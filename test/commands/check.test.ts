@@ -69,12 +69,10 @@ test("an option that the check would not get is refused", async () => {
   });
 });
 
-test("the workflow has a job for each deep check, and only test and package have several", async () => {
+test("the workflow has a job for each deep check", async () => {
   const { stdout } = await check("--workflow-jobs", "--nightly", "--seed=7");
   const jobs: WorkflowJob[] = JSON.parse(stdout);
-  const partsOn = (node: string) => jobs.filter((job) => job.node === node).map(({ part }) => part);
 
-  expect(partsOn("20.19")).toEqual(["test", ...STAGES.deep.map(({ name }) => name)]);
-  expect(partsOn("24")).toEqual(["test", "package"]);
+  expect(jobs.map(({ part }) => part)).toEqual(["test", ...STAGES.deep.map(({ name }) => name)]);
   expect(new Set(jobs.map(({ options }) => options))).toEqual(new Set(["--nightly --seed 7"]));
 });

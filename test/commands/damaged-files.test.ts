@@ -49,12 +49,12 @@ test.for<[string, Files]>([
     history({ ...invoke, op: "multi", args: { ops: [{ op: "check", args: { path: "/a" } }] } }),
   ],
   [
-    "history.jsonl:3: field res.data: expected string | null, actual 7",
+    "history.jsonl:3: field res.data: expected string | null, got 7",
     history(invoke, { kind: "ok", ...request, zxid: 1, res: { data: 7 } }),
   ],
-  ["history.jsonl:2: expected a line of a history, actual null", history(null)],
+  ["history.jsonl:2: expected a line of a history, got null", history(null)],
   [
-    "run.json:4: field name: expected string, actual 7",
+    "run.json:4: field name: expected string, got 7",
     { "run.json": indented({ ...format, name: 7 }) },
   ],
   [
@@ -72,10 +72,10 @@ test("a damaged trace is rejected", async () => {
     [2, "step", "peer", "", { type: "E" }, 7, 0],
   );
   expect(await run({ trace }, "build/linearizability/main.js", "--only-traces", "trace")).toMatch(
-    /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, actual "x"/s,
+    /^1: trace:1: readable.*field \[4\] \(currentEpoch\): expected number, got "x"/s,
   );
   expect(await run({ trace }, "bin/zoetrope", "explain", "trace")).toBe(
-    "2: trace:2: field [5] (to): expected string, actual 7",
+    "2: trace:2: field [5] (to): expected string, got 7",
   );
 
   const torn = '[1,"in","leader","PING",0]\n[2,"step","pe\n[3,"in","leader","PING",0]\n';

@@ -55,9 +55,11 @@ events_logger = "file", lock_type = "file" }`,
 
     await until(
       "podman's socket",
-      () => service.exitCode !== null || existsSync(join(this.directory, "socket")),
+      () =>
+        service.nodeChildProcess.exitCode !== null || existsSync(join(this.directory, "socket")),
     );
-    if (service.exitCode !== null) throw new Error(`Podman has ended: ${(await service).stderr}`);
+    if (service.nodeChildProcess.exitCode !== null)
+      throw new Error(`Podman has ended: ${(await service).stderr}`);
   }
 
   /** Runs a podman command. `output` has both stdout and stderr. */

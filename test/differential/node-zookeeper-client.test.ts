@@ -3,7 +3,7 @@
  * that breaks connections, and must see the same callbacks, events and states in the same order.
  */
 import { once } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import original from "node-zookeeper-client";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
@@ -217,14 +217,11 @@ async function compare(
 }
 
 test(`random programs (TEST_SEED=${SEED})`, async () => {
-  const property = fc.asyncProperty(
-    fc.array(step, { minLength: 20, maxLength: 20 }),
-    async (steps) => {
-      await compare(async (program) => {
-        for (const one of steps) await play(program, one);
-      });
-    },
-  );
+  const property = fc.property(fc.array(step, { minLength: 20, maxLength: 20 }), async (steps) => {
+    await compare(async (program) => {
+      for (const one of steps) await play(program, one);
+    });
+  });
   await fc.assert(property, { seed: SEED, numRuns: 20, endOnFailure: true });
 });
 

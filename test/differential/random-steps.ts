@@ -4,7 +4,7 @@
  * paths, so that they interact. The scripts avoid all intended differences from Apache
  * (docs/deviations.md).
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { arbitraryOf } from "../../harness/wire/arbitrary-records.ts";
 import type { RawRequest } from "../../harness/wire/raw-requests.ts";
 import * as op from "../../harness/wire/raw-requests.ts";

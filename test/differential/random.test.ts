@@ -3,7 +3,7 @@
  * the same after every step, including all fields of each Stat. A failure prints its seed:
  * `TEST_SEED=… npx vitest run test/differential/random`.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, beforeAll, describe, test } from "vitest";
 import { HANG_MS } from "../../harness/processes/until.ts";
 import * as op from "../../harness/wire/raw-requests.ts";
@@ -30,7 +30,7 @@ for (const reference of REFERENCES) {
 
       test(`${SCRIPTS} scripts`, { timeout: 2 * HANG_MS + SCRIPTS * 200 }, async () => {
         let roots = 0;
-        const same = fc.asyncProperty(scripts(STEPS, reference.isOld), (script) =>
+        const same = fc.property(scripts(STEPS, reference.isOld), (script) =>
           play(sides, `/r${roots++}`, script),
         );
         await fc.assert(same, { seed: SEED, numRuns: SCRIPTS, endOnFailure: true });

@@ -93,7 +93,7 @@ test.runIf(mayMount)(
 
     // Writes still succeed while the logs have allocated blocks. After that, there is no write for
     // longer than syncLimit, and sessions must survive.
-    for (let before = -1; writer.acknowledged.size !== before; ) {
+    for (let before = -1; writer.acknowledged.size !== before;) {
       before = writer.acknowledged.size;
       await sleep(STALLED_MS);
     }

@@ -109,7 +109,7 @@ describe.skipIf(!isInstalled)(
 
       const lines = readFileSync(run.historyFile, "utf8").trimEnd().split("\n");
       const options = { ...run.manifest, logs: null, budgets: [100], diagnoses: false };
-      assertRobustVerdict(
+      await assertRobustVerdict(
         lines.map((line) => JSON.parse(line) as object),
         (damaged) => checkHistory(damaged, options),
         { numRuns: 3 },

@@ -22,7 +22,8 @@ export async function runWithSlowReader(command: TreeCommand, heapMib: number): 
   const [text = "\n", times] = command.prints ?? [];
   const found = await countIn(child.stdout, text, async () => {
     let usedMs = Number.NaN;
-    while (child.exitCode === null && child.signalCode === null) {
+    const { nodeChildProcess } = child;
+    while (nodeChildProcess.exitCode === null && nodeChildProcess.signalCode === null) {
       if (mainThreadMs(child.pid!) === usedMs) return;
 
       usedMs = mainThreadMs(child.pid!);

@@ -305,7 +305,7 @@ test("explain names the line and the field of a malformed trace", async () => {
   expect(result).toMatchObject({
     exitCode: 2,
     stdout: "",
-    stderr: '1.trace:2: field [6] (atMs): expected number, actual "noon"',
+    stderr: '1.trace:2: field [6] (atMs): expected number, got "noon"',
   });
 });
 

@@ -107,7 +107,7 @@ async function works({ line, prints }: Use, options: Awaited<ReturnType<typeof p
     timeout: TIMEOUT_MS,
   });
   const endGroup = () => execa("kill", ["--", `-${shell.pid}`], { reject: false });
-  shell.once("exit", endGroup);
+  shell.nodeChildProcess.once("exit", endGroup);
   const { all, failed, durationMs } = await shell;
 
   const isOk = !failed && all.includes(prints);

@@ -9,7 +9,7 @@ import {
   sign,
   X509Certificate,
 } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Extension, KeyUsage, type TlsRole } from "../../src/host/tls/x509.ts";
 import { DerTag, writeDer } from "../../src/server/auth/der.ts";
 

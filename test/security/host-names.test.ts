@@ -5,7 +5,7 @@
  */
 import { join } from "node:path";
 import { execa } from "execa";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { apacheClassPath, javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { hostMismatch } from "../../src/host/tls/host-names.ts";
@@ -47,7 +47,10 @@ const isPossible = javaCompiler && apacheClassPath !== null;
 const missing = unless(isPossible, "a JDK and Apache ZooKeeper");
 
 test.skipIf(!isPossible)(`names match as in Apache (TEST_SEED=${SEED})${missing}`, async () => {
-  const cases = fc.sample(nameCases, { seed: SEED, numRuns: CASES, unbiased: true });
+  const cases = await fc.sample(fc.noBias(nameCases), {
+    seed: SEED,
+    numRuns: CASES,
+  });
   const certificates = cases.map(certificateFor);
 
   const lines = cases.map(({ host }, at) => `${host} ${certificates[at]!.raw.toString("base64")}`);

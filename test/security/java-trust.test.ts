@@ -20,7 +20,7 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { connect, createServer } from "node:tls";
 import { execa } from "execa";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { LiveContext } from "../../src/host/tls/live-context.ts";
@@ -211,10 +211,9 @@ test.skipIf(!javaCompiler)(
     // TLS 1.3 cannot sign with a key of 512 bits, so such a peer completes no handshake.
     const canSign = ({ oddities }: ChainCase) =>
       !oddities.some(([depth, oddity]) => depth === 0 && oddity === "has an RSA key of 512 bits");
-    const cases = fc.sample(chainCases.filter(canSign).filter(hasReadableAnchor), {
+    const cases = await fc.sample(fc.noBias(chainCases.filter(canSign).filter(hasReadableAnchor)), {
       seed: SEED,
       numRuns: CASES,
-      unbiased: true,
     });
     cases.push(...ATTACKS);
 

@@ -9,7 +9,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test } from "vitest";
 import { javaCompiler, unless } from "../../harness/processes/installed.ts";
 import { readCertificates } from "../../src/host/tls/certificate-stores.ts";
@@ -47,7 +47,10 @@ test.skipIf(!javaCompiler)(
     onTestFinished(() => rmSync(directory, { recursive: true }));
 
     const rejections = new Map<string, readonly TlsRole[]>([["none", ["server", "client"]]]);
-    const cases = fc.sample(layouts, { seed: SEED, numRuns: CASES, unbiased: true });
+    const cases = await fc.sample(fc.noBias(layouts), {
+      seed: SEED,
+      numRuns: CASES,
+    });
     const lines = cases.map(({ type, entries }, at) => {
       const encoded = entries.map(({ keyType, oddity, hasKey }) => {
         const oddities = oddity === null ? [] : [[0, oddity] as const];

@@ -392,7 +392,6 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
     expect(outcome).toMatchObject({ code: "ERR_SSL_NO_RENEGOTIATION" });
   });
 
-  // Without a listener the error is uncaught on Node 20.19, which fails the run.
   test("an invalid record after CONNECT does not end the AdminServer", async () => {
     const port = await openAdminServer({});
 

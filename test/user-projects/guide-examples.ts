@@ -76,10 +76,10 @@ function testSeveralPrograms(project: ReadersProject, servers: { readonly contro
 
   /** Starts the commands that a page prints for an example, and returns them by their arguments. */
   function startAll(page: string, block: number): Map<string, InteractiveProgram> {
-    const programs = commandsWith(page, "node example.mjs").map((command) => {
+    const programs = commandsWith(page, "node example.mts").map((command) => {
       const program = project.start(command, exampleNamed(`${page}-${block}`));
       onTestFinished(() => program[Symbol.asyncDispose]());
-      return [command.replace("node example.mjs", "").trim(), program] as const;
+      return [command.replace("node example.mts", "").trim(), program] as const;
     });
     return new Map(programs);
   }

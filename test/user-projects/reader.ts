@@ -114,13 +114,13 @@ export class ReadersProject {
     this.directory = join(packages, "reader");
   }
 
-  /** Installs the packages and the compiler, and saves and compiles all examples. */
+  /** Installs the packages, saves all examples, and checks their types. */
   async setUp(): Promise<void> {
     this.#firstPort = await consecutiveFreePorts(PORT_GROUPS.length * PORTS_PER_GROUP);
     mkdirSync(this.directory);
     const install = commandsWith("connect.md", "npm init");
     await this.type(install.map((command) => command.replace("CLONE", this.#packages)));
-    await this.type(commandsWith("connect.md", "typescript@"));
+    await this.type(commandsWith("connect.md", "effect@"));
 
     for (const { name, file, source } of EXAMPLES) {
       mkdirSync(join(this.directory, name));
@@ -128,8 +128,10 @@ export class ReadersProject {
     }
 
     // One run of the compiler for all examples is much faster. Modules do not affect each other.
-    const [compile] = commandsWith("connect.md", "npx tsc");
-    await this.type([compile!.replace("example.mts", "*/example.mts")]);
+    await this.type([
+      "npm install --save-dev typescript@7 @types/node@26",
+      "npx tsc --ignoreConfig --noEmit --module nodenext --lib esnext --types node */example.mts",
+    ]);
   }
 
   /** Replaces each port of the guide by a free one. Neighbouring ports stay neighbours. */
@@ -160,10 +162,8 @@ export class ReadersProject {
    *
    * @throws Error if it fails, or does not end by itself
    */
-  async run({ name }: Example): Promise<string[]> {
-    const [, command] = commandsWith("connect.md", "npx tsc");
-    const [program, ...args] = command!.split(" ");
+  async run({ name, file }: Example): Promise<string[]> {
     const cwd = join(this.directory, name);
-    return (await execa(program!, args, { cwd, all: true, lines: true, timeout: HANG_MS })).all;
+    return (await execa("node", [file], { cwd, all: true, lines: true, timeout: HANG_MS })).all;
   }
 }

@@ -16,10 +16,10 @@ import { buildPackages } from "./reader.ts";
 
 const TOOLS = {
   "@arethetypeswrong/cli": "0.18.5",
-  "@types/node": "20.19.43",
+  "@types/node": "26.6.13",
   publint: "0.3.25",
   typescript: "5.9.3",
-  zod: "4.6.7",
+  zod: "4.7.3",
   "original-zookeeper": "npm:zookeeper@7.3.0",
   // It depends on node-zookeeper-client.
   "zookeeper-watcher": "1.0.2",

@@ -6,13 +6,7 @@ import type { Latencies } from "../latencies.ts";
 import type { Work } from "../requests.ts";
 
 export type Job =
-  | PrepareJob
-  | LoadJob
-  | TurnsJob
-  | ShareJob
-  | HeldWatchesJob
-  | SessionsJob
-  | FailoverJob;
+  PrepareJob | LoadJob | TurnsJob | ShareJob | HeldWatchesJob | SessionsJob | FailoverJob;
 
 interface OnPorts {
   /** Client ports, over which the sessions are distributed. */

@@ -24,7 +24,7 @@ beforeEach(async () => {
   server = createServer((socket) => {
     taken.push(socket);
     socket.on("error", () => {});
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       received.push(chunk);
       socket.write(chunk);
     });
@@ -69,7 +69,7 @@ describe("a link", () => {
   test("forwards bytes and the end of a connection in both directions", async () => {
     const socket = client();
     let echoed = "";
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       echoed += chunk.toString();
     });
     socket.write("hello");
@@ -82,7 +82,7 @@ describe("a link", () => {
   test("holds back one direction only, and delivers the bytes when the fault is removed", async () => {
     const socket = client();
     let echoed = "";
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       echoed += chunk.toString();
     });
     socket.write("a");
@@ -136,7 +136,7 @@ describe("a link", () => {
     await eventually(() => errors.includes("ECONNRESET"));
     heal();
 
-    // Wait for the echo: if Node 20 finds bytes and a reset at once, it reports an orderly end.
+    // Wait for the echo: if Node finds bytes and a reset at once, it may report an orderly end.
     const socket = client();
     socket.write("a");
     await once(socket, "data");

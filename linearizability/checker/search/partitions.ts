@@ -124,7 +124,7 @@ function grouped(operations: Operations, parents: ReadonlySet<string>): Grouping
       }
 
       // No operation may name the parent, such as a sequential node of a multi or of a lost create.
-      for (let below = path; below !== "/" && parents.has(parentOf(below)); ) {
+      for (let below = path; below !== "/" && parents.has(parentOf(below));) {
         below = parentOf(below);
         groups.join(group, groups.of(below));
       }

@@ -3,7 +3,7 @@
  * varied: the unrelated operations, the number of znodes, and which optional fields are known. The
  * verdict must never be "valid". It names that guarantee, or says that it cannot tell.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../../src/testing/random.ts";
 import type { Line } from "../../history/format.ts";
@@ -159,7 +159,7 @@ const VARIATIONS = fc.record({
 });
 type Variation = typeof VARIATIONS extends fc.Arbitrary<infer T> ? T : never;
 
-test.for(CASES)("$guarantee: $name", ({ guarantee, script }) => {
+test.for(CASES)("$guarantee: $name", async ({ guarantee, script }) => {
   const property = fc.property(VARIATIONS, (variation) => {
     const legal = checkLinearizability(historyWith(script, "legal", variation));
     expect(legal.violations, "the legal twin").toEqual([]);
@@ -173,7 +173,7 @@ test.for(CASES)("$guarantee: $name", ({ guarantee, script }) => {
     if (variation.unknown.includes("conn")) allowed.push("partly checked");
     expect(allowed, bad.sentence).toContain(statusOf(bad, guarantee));
   });
-  fc.assert(property, {
+  await fc.assert(property, {
     numRuns: RUNS,
     seed: SEED + CASES.findIndex((one) => one.script === script),
   });

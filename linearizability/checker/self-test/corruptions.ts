@@ -1,5 +1,5 @@
 /** The ways in which one answer or event of a recorded history can be made wrong. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { EVENT_TYPES, type Line } from "../../history/format.ts";
 
 export interface Corruption {

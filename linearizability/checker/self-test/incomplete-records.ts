@@ -3,7 +3,7 @@
  * format error, or it never makes a valid history a violation. And it never makes a violation
  * "valid" without the verdict naming something more that it has not checked.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Random } from "../../../src/testing/random.ts";
 import type { History } from "../../history/history.ts";
 import { HistoryError } from "../../history/history-error.ts";
@@ -55,11 +55,11 @@ type Damage = typeof DAMAGES extends fc.Arbitrary<infer T> ? T : never;
  * @param judge checks the whole history, and each damaged one
  * @throws the error of fast-check, with the smallest damage that breaks a property
  */
-export function assertRobustVerdict(
+export async function assertRobustVerdict(
   lines: readonly object[],
   judge: (history: History) => Verdict,
   parameters: Pick<fc.Parameters, "numRuns" | "seed">,
-): void {
+): Promise<void> {
   const whole = judge(readHistoryLines(lines));
   const named = new Set(whole.caveats.map(({ leftOut }) => leftOut));
 
@@ -83,7 +83,7 @@ export function assertRobustVerdict(
       );
     }
   });
-  fc.assert(property, parameters);
+  await fc.assert(property, parameters);
 }
 
 /** A history that is refused gets the verdict "unknown". */

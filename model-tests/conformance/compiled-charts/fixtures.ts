@@ -3,7 +3,7 @@
  * It has the features that the production charts use rarely or not at all, so that the comparison
  * covers them too. Its subject, a runner with legs and lungs, means nothing.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { assign, setup } from "xstate";
 import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import type { ChartSamples } from "./samples.ts";

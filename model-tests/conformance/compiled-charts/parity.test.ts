@@ -4,7 +4,7 @@
  * every chart compare them step by step.
  */
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   type AnyMachineSnapshot,
@@ -50,8 +50,13 @@ function same(ours: unknown, theirs: unknown): void {
  * Repeats random walks until all configurations were reached, since the comparison covers only what
  * is reached.
  */
-function everywhere(unseen: ReadonlySet<string>, walk: (round: number) => void): void {
-  for (let round = 0; round === 0 || (round < MAX_ROUNDS && unseen.size > 0); round++) walk(round);
+async function everywhere(
+  unseen: ReadonlySet<string>,
+  walk: (round: number) => Promise<void>,
+): Promise<void> {
+  for (let round = 0; round === 0 || (round < MAX_ROUNDS && unseen.size > 0); round++) {
+    await walk(round);
+  }
   expect([...unseen], "states that no walk has reached").toEqual([]);
 }
 
@@ -133,7 +138,7 @@ test("every chart has sample data for its events", () => {
 });
 
 describe.for(subjects)("$machine.id", ({ machine, samples = NO_SAMPLES }) => {
-  test("the fast step is equivalent to xstate's transition()", () => {
+  test("the fast step is equivalent to xstate's transition()", async () => {
     const table = compileHotTable(machine);
     const unseen = new Set(restingPlaces(machine));
 
@@ -163,10 +168,10 @@ describe.for(subjects)("$machine.id", ({ machine, samples = NO_SAMPLES }) => {
       unseen.delete(table.of(fast).path);
     };
 
-    everywhere(unseen, (round) => walks(machine, samples, compare, round));
+    await everywhere(unseen, (round) => walks(machine, samples, compare, round));
   });
 
-  test("the hot table agrees with the interpreter", () => {
+  test("the hot table agrees with the interpreter", async () => {
     const table = compileHotTable(machine);
     const types = eventTypesOf(machine);
     const probed = new Map<string, number>();
@@ -199,11 +204,11 @@ describe.for(subjects)("$machine.id", ({ machine, samples = NO_SAMPLES }) => {
       unseen.delete(table.of(snapshot).path);
     };
 
-    everywhere(unseen, (round) => walks(machine, samples, probe, round));
+    await everywhere(unseen, (round) => walks(machine, samples, probe, round));
   });
 
-  test("a ChartRunner performs the interpreter's actions", () => {
-    walks(machine, samples, ({ input, next }) => {
+  test("a ChartRunner performs the interpreter's actions", async () => {
+    await walks(machine, samples, ({ input, next }) => {
       const performed: unknown[] = [];
       const timers = new Timers();
       const armed = new Set<string>();
@@ -252,14 +257,14 @@ describe.for(subjects)("$machine.id", ({ machine, samples = NO_SAMPLES }) => {
   });
 });
 
-test("charts compiled to integers are equivalent to the original", () => {
+test("charts compiled to integers are equivalent to the original", async () => {
   const compiled = [...charts, ...fixtures].filter(({ machine }) => COMPILED.includes(machine.id));
   expect(compiled.map(({ machine }) => machine.id).sort()).toEqual([...COMPILED].sort());
   for (const { machine } of compiled) {
     const table = compileTable(machine, { runsTimers: true });
     const configurations = compileHotTable(machine);
 
-    walks(machine, chartSamples[machine.id] as ChartSamples, ({ next }) => {
+    await walks(machine, chartSamples[machine.id] as ChartSamples, ({ next }) => {
       let { snapshot, actions } = initialStep(machine);
       let state = table.initial;
       expect(table.initialEffects).toEqual(effectsOf(actions));

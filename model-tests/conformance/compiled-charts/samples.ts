@@ -3,7 +3,7 @@
  * values are small, so that numbers, votes and epochs often match. An event without data needs no
  * entry.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { AnyStateMachine, EventFromLogic, EventObject, InputFrom } from "xstate";
 import { clientConnectionMachine } from "../../../spec/connection/client-connection.machine.ts";
 import { serverConnectionMachine } from "../../../spec/connection/server-connection.machine.ts";

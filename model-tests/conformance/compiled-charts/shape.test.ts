@@ -31,8 +31,8 @@ describe.for(charts)("$machine.id", ({ machine }) => {
     expect(shapeViolations(machine)).toEqual([]);
   });
 
-  test("has a context that JSON can represent", () => {
-    walks(machine, chartSamples[machine.id] as ChartSamples, ({ input, next }) => {
+  test("has a context that JSON can represent", async () => {
+    await walks(machine, chartSamples[machine.id] as ChartSamples, ({ input, next }) => {
       let { snapshot } = initialStep(machine, input);
       for (let i = 0; i < STEPS && snapshot.status === "active"; i++) {
         const lost = notPlain(snapshot.context);

@@ -4,7 +4,7 @@
  * progress; some are handled only by a parent, which often ends a phase; and a few are arbitrary
  * events of the chart.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { AnyMachineSnapshot, AnyStateMachine, AnyStateNode, EventObject } from "xstate";
 import { compileHotTable, type StateConfiguration } from "../../../src/common/charts/hot-table.ts";
 import type { ChartSamples } from "./samples.ts";
@@ -50,12 +50,12 @@ export function visit(node: AnyStateNode, visitor: (node: AnyStateNode) => void)
  * Runs `walk` many times with seeded random numbers; a failure is shrunk and reported with its
  * seed.
  */
-export function walks(
+export async function walks(
   machine: AnyStateMachine,
   samples: ChartSamples,
   walk: (walker: Walker) => void,
   round = 0,
-): void {
+): Promise<void> {
   const all = eventTypesOf(machine);
   const table = compileHotTable(machine);
   const choices = new Map(
@@ -83,7 +83,7 @@ export function walks(
     walk({ input: draw(input), next, sample });
   });
 
-  fc.assert(walkOnce, { seed: SEED + round, numRuns: RUNS });
+  await fc.assert(walkOnce, { seed: SEED + round, numRuns: RUNS });
 }
 
 /** The event types that a walk can choose from in one configuration of states. */

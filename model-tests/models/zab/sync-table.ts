@@ -396,8 +396,7 @@ type Visitor = Parameters<HistorySenderOptions["readLog"]>[2];
 
 /** A packet on the link; `tree` is the stream that follows SNAP. */
 type Sent =
-  | { readonly type: number; readonly zxid: Zxid }
-  | { readonly type: "tree"; readonly tree: Zxids };
+  { readonly type: number; readonly zxid: Zxid } | { readonly type: "tree"; readonly tree: Zxids };
 
 /** A range of the log, which is returned in a later turn than the request. */
 class Reading implements LogStretch {

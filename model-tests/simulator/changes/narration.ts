@@ -216,7 +216,7 @@ function deedOnDisk({ type, fields, bytes }: Action): Deed {
 function txnsIn(bytes: Buffer): Txn[] | undefined {
   const txns: Txn[] = [];
   try {
-    for (let at = isLogHeader(bytes) ? LOG_HEADER_BYTES : 0; at < bytes.length; ) {
+    for (let at = isLogHeader(bytes) ? LOG_HEADER_BYTES : 0; at < bytes.length;) {
       const length = bytes.readInt32BE(at + RECORD_LENGTH_AT);
       txns.push(decodeTxn(bytes.subarray(at + RECORD_HEAD_BYTES, at + RECORD_HEAD_BYTES + length)));
       at += length + RECORD_OVERHEAD_BYTES;

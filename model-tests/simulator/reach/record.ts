@@ -21,10 +21,7 @@ const FEW_RUNS = 20;
 const SEPARATOR = " + ";
 
 /** By file, and then by `FREQUENCY + INGREDIENT + …`: the keys of the places, between spaces. */
-const RecordFile = S.Record({
-  key: S.String,
-  value: S.Record({ key: S.String, value: S.String }),
-});
+const RecordFile = S.Record(S.String, S.Record(S.String, S.String));
 
 /** What is known of a place. */
 export interface Entry {

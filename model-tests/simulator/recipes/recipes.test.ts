@@ -1,5 +1,5 @@
 /** Every recipe against its model, on the simulator. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { shardOf, testShard } from "../../../harness/shard.ts";
 import { barrierModel, counterModel, doubleBarrierModel, queueModel } from "./exchanges.ts";
@@ -34,6 +34,16 @@ const MODELS = [
   ["double barriers", doubleBarrierModel, ["an entry"]],
 ] as const;
 
+/** Runs a property without bias, and returns a failure instead of throwing it. */
+async function outcomeOf<T>(property: fc.Property<T>, parameters: fc.Parameters<NoInfer<T>>) {
+  const outcome = Promise.withResolvers<fc.RunDetails<T>>();
+  const observer: fc.Plugin<T> = () => ({ onAllRunsComplete: outcome.resolve });
+  const plugins = [observer, fc.unbiased(), ...(parameters.plugins ?? [])];
+
+  await fc.assert(property, { ...parameters, noDefaultPlugins: true, plugins });
+  return outcome.promise;
+}
+
 test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const seen = new Map<string, number>();
   const seed = SEED * MODELS.length + MODELS.findIndex(([other]) => other === name);
@@ -44,16 +54,14 @@ test.for(MODELS)("%s", { timeout: 0 }, async ([name, model, expected]) => {
   const runs = hasItsTurn ? RUNS : Math.ceil(RUNS / shard.count);
 
   const check = async (options: { seed: number; numRuns: number }): Promise<void> => {
-    const parameters = { ...options, unbiased: true };
-    let result = await fc.check(recipeProperty(model, seen), { ...parameters, endOnFailure: true });
+    let result = await outcomeOf(recipeProperty(model, seen), { ...options, endOnFailure: true });
     if (!result.failed) return;
 
-    const shrinking = {
-      ...parameters,
+    const shrunk = await outcomeOf(recipeProperty(model, seen), {
+      ...options,
       path: result.counterexamplePath ?? "",
-      interruptAfterTimeLimit: SHRINK_WITHIN_MS,
-    };
-    const shrunk = await fc.check(recipeProperty(model, seen), shrinking);
+      plugins: [fc.interruptAfterTimeLimit(SHRINK_WITHIN_MS)],
+    });
     if (shrunk.errorInstance) result = shrunk;
 
     const variables = `TEST_SEED=${SEED} RECIPE_RUNS=${runs}`;

@@ -4,7 +4,7 @@
  * simulated run, while nemeses inject faults into the servers. stage.ts has the clients and the
  * checks that all recipes share.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type {
   Workload,
   WorkloadContext,
@@ -181,7 +181,7 @@ export function recipeProperty(modelOf: (stage: Stage) => RecipeModel, seen: Map
   const commands = fc.commands(commandsOf(), { maxCommands: MAX_COMMANDS, size: "max" });
   const seeds = fc.noShrink(fc.noBias(fc.nat(1e9)));
 
-  return fc.asyncProperty(
+  return fc.property(
     seeds,
     fc.noBias(fc.nat(MAX_FAULTS)),
     commands,

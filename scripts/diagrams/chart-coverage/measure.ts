@@ -57,7 +57,7 @@ export async function measure(
     run: await firedInRuns(options),
     path: await firedInPaths(options),
     model: await firedInSearches(options),
-    walk: firedInWalks(options),
+    walk: await firedInWalks(options),
   };
 
   const measured: Record<string, Record<string, CoverageSource[]>> = {};
@@ -146,7 +146,7 @@ function firedOf(all: readonly FiredCounts[]): Fired {
   return fired;
 }
 
-function firedInWalks({ walkRounds, reportProgress }: MeasureOptions): Fired {
+async function firedInWalks({ walkRounds, reportProgress }: MeasureOptions): Promise<Fired> {
   const fired = new Map<string, ReadonlySet<string>>();
   for (const { machine } of charts) {
     const samples = chartSamples[machine.id];
@@ -154,9 +154,9 @@ function firedInWalks({ walkRounds, reportProgress }: MeasureOptions): Fired {
 
     const coverage = new ChartCoverage(machine);
     for (let round = 0; round < walkRounds; round++) {
-      recordTransitions(coverage, () => {
-        walks(machine, samples, ({ input, next }) => walkOnce(machine, input, next), round);
-      });
+      await recordTransitions(coverage, () =>
+        walks(machine, samples, ({ input, next }) => walkOnce(machine, input, next), round),
+      );
     }
 
     fired.set(
@@ -181,10 +181,10 @@ function walkOnce(
 }
 
 /** Adds all transitions that are taken during `run` to the coverage. */
-function recordTransitions(coverage: ChartCoverage, run: () => void): void {
+async function recordTransitions(coverage: ChartCoverage, run: () => Promise<void>): Promise<void> {
   const watch = watchTransitions((transitions) => coverage.record(transitions));
   try {
-    run();
+    await run();
   } finally {
     watch.unsubscribe();
   }

@@ -28,10 +28,7 @@ const MAX_KEPT = 20_000;
 export const UNKNOWN_STATE = "";
 
 type StateName =
-  | PeerStateName
-  | LearnerHandlerStateName
-  | StateOf<typeof suspicionMachine>
-  | typeof UNKNOWN_STATE;
+  PeerStateName | LearnerHandlerStateName | StateOf<typeof suspicionMachine> | typeof UNKNOWN_STATE;
 
 /** A log does not show the states between two roles. This is the one that lasts longest. */
 const WITHOUT_ROLE = "looking.voting";

@@ -169,7 +169,10 @@ async function* typedLines(
     output,
     terminal: true,
     completer: (line, callback) => {
-      complete(line, Shell.commandNames, shell.zk).then((result) => callback(null, result));
+      complete(line, Shell.commandNames, shell.zk).then(
+        (result) => callback(null, result),
+        callback,
+      );
     },
   });
 

@@ -436,13 +436,7 @@ class Contender {
 
 /** A promise with the functions that settle it. Its rejection needs no handler. */
 function deferred() {
-  let resolve = (): void => {};
-  let reject = (_error: unknown): void => {};
-  const promise = new Promise<void>((resolvePromise, rejectPromise) => {
-    resolve = resolvePromise;
-    reject = rejectPromise;
-  });
-
-  promise.catch(() => {});
-  return { promise, resolve, reject };
+  const deferred = Promise.withResolvers<void>();
+  deferred.promise.catch(() => {});
+  return deferred;
 }

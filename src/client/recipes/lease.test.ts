@@ -1,5 +1,5 @@
 /** What a lease guards, and what must not cost it. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TestEnsemble } from "../../testing/index.ts";
 import { BadVersion, LeaseLost } from "../index.ts";
@@ -119,7 +119,7 @@ test.for(Object.entries(FAILURES))(
       backlog: fc.constantFrom(0, 100),
     });
 
-    const property = fc.asyncProperty(runs, async ({ seed, server, sessionTimeoutMs, backlog }) => {
+    const property = fc.property(runs, async ({ seed, server, sessionTimeoutMs, backlog }) => {
       await using ensemble = await TestEnsemble.start({
         servers: 3,
         seed,

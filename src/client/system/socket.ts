@@ -50,7 +50,7 @@ export class Sockets {
 
     const readyEvent = this.#tls === undefined ? "connect" : "secureConnect";
     socket.on(readyEvent, () => listener.socketConnected(id));
-    socket.on("data", (chunk) => listener.socketData(id, chunk));
+    socket.on("data", (chunk: Buffer) => listener.socketData(id, chunk));
 
     // An error is reported with the close event that follows it.
     let error: string | undefined;

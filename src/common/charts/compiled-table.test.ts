@@ -4,9 +4,7 @@ import { chartActions, hot } from "../../../spec/chart-actions.ts";
 import { compileTable, UNEXPECTED } from "./compiled-table.ts";
 
 type Effect =
-  | { readonly type: "lamp.on" }
-  | { readonly type: "lamp.off" }
-  | { readonly type: "bell.ring" };
+  { readonly type: "lamp.on" } | { readonly type: "lamp.off" } | { readonly type: "bell.ring" };
 
 const lampMachine = setup({
   types: {} as { events: { type: "PRESS" } | { type: "BREAK" } | { type: "TOUCH" } },

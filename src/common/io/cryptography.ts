@@ -5,15 +5,7 @@
 
 /** Names of the hashes that logins use, as in node:crypto. */
 export type HashAlgorithm =
-  | "md5"
-  | "sha1"
-  | "sha224"
-  | "sha256"
-  | "sha384"
-  | "sha512"
-  | "sha3-256"
-  | "sha3-384"
-  | "sha3-512";
+  "md5" | "sha1" | "sha224" | "sha256" | "sha384" | "sha512" | "sha3-256" | "sha3-384" | "sha3-512";
 
 /**
  * Hash functions, a cipher and randomness for logins. The host provides Node's; tests provide

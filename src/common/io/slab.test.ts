@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { JuteWriter } from "../protocol/jute/jute-writer.ts";
 import { SlabPool } from "./slab.ts";
 
-test("a slab has room for what was asked, and wastes at most a fifth", () => {
+test("a slab has room for what was asked, and wastes at most a fifth", async () => {
   const powers = fc.integer({ min: 8, max: 21 }).map((exponent) => 2 ** exponent);
   const sizes = fc.oneof(
     fc.integer({ min: 256, max: 3_000_000 }),
@@ -12,7 +12,7 @@ test("a slab has room for what was asked, and wastes at most a fifth", () => {
   );
 
   const pool = new SlabPool();
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, (size) => {
       const slab = pool.take(size);
       expect(slab.memory.length).toBeGreaterThanOrEqual(size);

@@ -5,7 +5,6 @@
  * growth of such memory with full garbage collections. Together, these take longer than all other
  * work for a request.
  */
-import { assert } from "../assert.ts";
 
 /** The sizes of slabs begin here. There are four in each doubling, so at most a fifth is unused. */
 const MIN_SLAB_BYTES = 256;
@@ -14,7 +13,7 @@ const CLASSES_PER_DOUBLING = 4;
 /** Smaller slabs are cut from Node's shared buffer pool; larger ones get memory of their own. */
 const SHARED_BELOW_BYTES = 4096;
 
-/** `keep` copies bytes that fill less of their slab than this, because they would waste the rest. */
+/** `keep` copies bytes that fill less of their slab than this, which would waste the rest. */
 const MIN_HELD_SHARE = 0.75;
 
 /**
@@ -41,7 +40,7 @@ export class Slab {
     this.view = new DataView(this.memory.buffer, this.memory.byteOffset, bytes);
 
     this.release = () => {
-      assert(this.#holders > 0, "Each holder releases reusable memory only once.");
+      if (this.#holders <= 0) throw new Error("Reusable memory was released twice.");
       if (--this.#holders > 0) return;
 
       this.generation++;

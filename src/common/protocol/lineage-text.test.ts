@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Sender } from "../../../spec/ensemble/histories.ts";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
@@ -34,11 +34,11 @@ test("a lineage that does not end at the packet's zxid is corrupt", () => {
   expect(() => decodeSender(encodeSender(SENDER), 9 as Zxid)).toThrow("is corrupt");
 });
 
-test("after any change of a byte, the data is rejected or still names a lineage", () => {
+test("after any change of a byte, the data is rejected or still names a lineage", async () => {
   const original = encodeSender(SENDER);
   const change = fc.tuple(fc.nat(original.length - 1), fc.nat(255));
 
-  fc.assert(
+  await fc.assert(
     fc.property(change, ([at, value]) => {
       const data = Buffer.from(original);
       data[at] = value;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { parentOf, validatePath } from "./path.ts";
 
@@ -49,9 +49,9 @@ describe("bad paths and why", () => {
   });
 });
 
-test("a path is valid if and only if each component is valid", () => {
+test("a path is valid if and only if each component is valid", async () => {
   const name = fc.string({ unit: fc.constantFrom("a", ".", "é", "\u0001"), maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(name, { minLength: 1, maxLength: 4 }), (names) => {
       const path = `/${names.join("/")}`;
       const good = names.every(

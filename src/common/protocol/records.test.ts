@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { arbitraryOf } from "../../../harness/wire/arbitrary-records.ts";
 import type { Acl } from "../../../spec/vocabulary.ts";
@@ -56,8 +56,8 @@ function encode(type: Field<unknown>, value: unknown): Buffer {
 }
 
 describe.each([...all])("%s", (_name, type) => {
-  test("is read as it was written", () => {
-    fc.assert(
+  test("is read as it was written", async () => {
+    await fc.assert(
       fc.property(arbitraryOf(type), (value) => {
         const reader = new JuteReader(encode(type, value));
         expect(type.read(reader)).toEqual(value);
@@ -67,8 +67,8 @@ describe.each([...all])("%s", (_name, type) => {
     );
   });
 
-  test("refuses every truncation with a JuteError", () => {
-    fc.assert(
+  test("refuses every truncation with a JuteError", async () => {
+    await fc.assert(
       fc.property(arbitraryOf(type), (value) => {
         const bytes = encode(type, value);
         for (let end = 0; end < bytes.length; end++) readOrRefuse(type, bytes.subarray(0, end));
@@ -77,8 +77,8 @@ describe.each([...all])("%s", (_name, type) => {
     );
   });
 
-  test("refuses garbage with a JuteError", () => {
-    fc.assert(
+  test("refuses garbage with a JuteError", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) =>
         readOrRefuse(type, Buffer.from(bytes)),
       ),

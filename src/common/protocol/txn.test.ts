@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { txnArbitrary } from "../../../harness/wire/arbitrary-records.ts";
 import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
@@ -21,8 +21,8 @@ function txn(body: TxnBody, digest: Txn["digest"] = DIGEST): Txn {
 }
 
 describe("encoding", () => {
-  test("every txn is read as it was written", () => {
-    fc.assert(
+  test("every txn is read as it was written", async () => {
+    await fc.assert(
       fc.property(txnArbitrary, (value) => {
         expect(decodeTxn(encode(value))).toEqual(value);
       }),
@@ -94,9 +94,9 @@ describe("refusals", () => {
     expect(() => decodeTxn(bytes)).toThrowError(expect.objectContaining({ code: "TRUNCATED" }));
   });
 
-  test("garbage of any type and length is a JuteError or a txn", () => {
+  test("garbage of any type and length is a JuteError or a txn", async () => {
     const type = fc.constantFrom(...Object.values(OpCode));
-    fc.assert(
+    await fc.assert(
       fc.property(type, fc.uint8Array({ maxLength: 80 }), (type, body) => {
         const bytes = Buffer.concat([Buffer.alloc(32), body]);
         bytes.writeInt32BE(type, 28);
@@ -106,8 +106,8 @@ describe("refusals", () => {
     );
   });
 
-  test("every truncation and every flipped byte is a JuteError or a txn", () => {
-    fc.assert(
+  test("every truncation and every flipped byte is a JuteError or a txn", async () => {
+    await fc.assert(
       fc.property(txnArbitrary, fc.nat(), fc.integer({ min: 1, max: 255 }), (value, at, flip) => {
         const bytes = encode(value);
         for (let end = 0; end < bytes.length; end++) tryDecode(bytes.subarray(0, end));

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Distribution, Histogram } from "./series.ts";
 
-test("a quantile is accurate to an eighth, rounded down", () => {
-  fc.assert(
+test("a quantile is accurate to an eighth, rounded down", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat(2 ** 31 - 1), { minLength: 1, maxLength: 200 }),
       fc.constantFrom(0.5, 0.9, 0.99),

@@ -11,18 +11,18 @@
 import * as S from "effect/Schema";
 
 // In these three, -1 stands for "none".
-const Zxid = S.Number.pipe(S.greaterThanOrEqualTo(-1));
-const Epoch = S.Int.pipe(S.greaterThanOrEqualTo(-1));
-const ServerId = S.Int.pipe(S.greaterThanOrEqualTo(-1));
+const Zxid = S.Number.check(S.isGreaterThanOrEqualTo(-1));
+const Epoch = S.Int.check(S.isGreaterThanOrEqualTo(-1));
+const ServerId = S.Int.check(S.isGreaterThanOrEqualTo(-1));
 
-const OtherFields = S.Record({ key: S.String, value: S.Unknown });
+const OtherFields = S.Record(S.String, S.Unknown);
 
 /** What a server records about itself at its start. */
 const TraceHeader = S.Struct({
   format: S.Literal(1),
   self: ServerId,
   standalone: S.Boolean,
-  kind: S.Literal("participant", "observer"),
+  kind: S.Literals(["participant", "observer"]),
   /** false: writes count as durable without fsync. */
   forceSync: S.Boolean,
   /** false: the history is only in memory (`syncEnabled=false`), so no step waits for a write. */
@@ -35,25 +35,25 @@ const TraceHeader = S.Struct({
   quorum: S.Struct({
     voters: S.Array(ServerId),
     groups: S.optional(S.Array(S.Array(ServerId))),
-    weights: S.optional(S.Record({ key: S.String, value: S.NonNegativeInt })),
+    weights: S.optional(S.Record(S.String, S.Natural)),
     /** In a joint configuration: the other quorums. */
-    also: S.optional(S.Array(S.Object)),
+    also: S.optional(S.Array(S.ObjectKeyword)),
   }),
 });
 export type TraceHeader = typeof TraceHeader.Type;
 
 /** An event of a chart: its type, and whatever else it carries. */
-const TracedEvent = S.Struct({ type: S.NonEmptyString }, OtherFields);
+const TracedEvent = S.StructWithRest(S.Struct({ type: S.NonEmptyString }), [OtherFields]);
 export type TracedEvent = typeof TracedEvent.Type;
 
 /** An element of a line. Elements have no keys, so error messages name them by this title. */
-const named = <A>(title: string, schema: S.Schema<A>) => S.element(schema).annotations({ title });
+const named = <A>(title: string, schema: S.Codec<A>) => schema.annotateKey({ title });
 
 /** A kind of line: its number, the kind, and these values. */
-const line = <const Kind extends string, Values extends S.TupleType.Elements>(
+const line = <const Kind extends string, Values extends S.Tuple.Elements>(
   kind: Kind,
   ...values: Values
-) => S.Tuple(named("number", S.Positive), S.Literal(kind), ...values);
+) => S.Tuple([named("number", S.Number.check(S.isGreaterThan(0))), S.Literal(kind), ...values]);
 
 const zxid = named("zxid", Zxid);
 const id = named("id", S.Int);
@@ -73,18 +73,21 @@ const CHART_NAMES = [
   String.raw`learner\.\d+`,
   String.raw`login\.\w+\.\d+`,
 ];
-const chart = named("chart", S.String.pipe(S.pattern(new RegExp(`^(${CHART_NAMES.join("|")})$`))));
+const chart = named(
+  "chart",
+  S.String.check(S.isPattern(new RegExp(`^(${CHART_NAMES.join("|")})$`))),
+);
 
 /**
  * The name of a connection between a leader and a learner. The learner calls it "leader", the
  * leader uses the name of that learner's chart, and an observer that learns from a follower calls
  * it "master.ID".
  */
-const link = named("link", S.String.pipe(S.pattern(/^(leader|master\.\d+|learner\.\d+)$/)));
+const link = named("link", S.String.check(S.isPattern(/^(leader|master\.\d+|learner\.\d+)$/)));
 
-const packet = named("packet", S.String.pipe(S.pattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));
+const packet = named("packet", S.String.check(S.isPattern(/^([A-Z]+|UNKNOWN\(-?\d+\))$/)));
 
-export const TraceLine = S.Union(
+export const TraceLine = S.Union([
   line("server", named("header", TraceHeader)),
 
   // If `from` is "", the chart starts, and the event is its input.
@@ -94,7 +97,7 @@ export const TraceLine = S.Union(
     named("from", S.String),
     named("event", TracedEvent),
     named("to", S.NonEmptyString),
-    named("atMs", S.NonNegative),
+    named("atMs", S.Number.check(S.isGreaterThanOrEqualTo(0))),
   ),
 
   // An event that no active state of the chart handles.
@@ -117,7 +120,7 @@ export const TraceLine = S.Union(
   line(
     "ask",
     id,
-    named("operation", S.Literal("disk.write", "disk.rename")),
+    named("operation", S.Literals(["disk.write", "disk.rename"])),
     named("file", S.NonEmptyString),
     named("sync", S.Boolean),
   ),
@@ -129,7 +132,7 @@ export const TraceLine = S.Union(
   line(
     "disk",
     S.Literal("EPOCH_WRITTEN"),
-    named("file", S.Literal("acceptedEpoch", "currentEpoch")),
+    named("file", S.Literals(["acceptedEpoch", "currentEpoch"])),
     named("epoch", Epoch),
   ),
   line(
@@ -145,7 +148,7 @@ export const TraceLine = S.Union(
   line(
     "vote",
     named("to", ServerId),
-    named("state", S.Literal("LOOKING", "FOLLOWING", "LEADING", "OBSERVING")),
+    named("state", S.Literals(["LOOKING", "FOLLOWING", "LEADING", "OBSERVING"])),
     named("leader", ServerId),
     zxid,
     named("electionEpoch", S.Int),
@@ -154,5 +157,5 @@ export const TraceLine = S.Union(
 
   // A graceful shutdown.
   line("end"),
-).annotations({ identifier: "a line of a trace" });
+]).annotate({ identifier: "a line of a trace" });
 export type TraceLine = typeof TraceLine.Type;

@@ -3,7 +3,7 @@
  * passed to the reader. By default, Node allocates 64 KB for each read, shrinks it to the received
  * size, and leaves it to the garbage collector.
  */
-import { createServer, type Server, Socket } from "node:net";
+import { type BoundSocket, createServer, type Server, Socket } from "node:net";
 
 /**
  * Large enough to drain even a busy connection with one read, and small enough for a core's cache.
@@ -28,8 +28,6 @@ interface Listener {
   onconnection?(failure: unknown, handle: Handle | undefined): void;
 }
 
-type SocketOptions = ConstructorParameters<typeof Socket>[0];
-
 /** Created at its first use, and shared by all servers of this process. */
 let sharedBuffer: Buffer | null = null;
 
@@ -39,7 +37,7 @@ export type OnData = (socket: Socket, chunk: Buffer) => void;
 /** A socket for an outgoing connection. */
 export function sharedBufferSocket(onData: OnData): Socket {
   // The socket must be flowing; otherwise its end would not be reported.
-  return new Socket({ onread: onread(onData) } as SocketOptions).resume();
+  return new Socket({ onread: onread(onData) }).resume();
 }
 
 /**
@@ -82,7 +80,7 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, onData: O
       const reading = { buffer: buffer.subarray(0, receiveBytes), callback };
 
       handle.setNoDelay(true);
-      const socket = new Socket({ handle, onread: reading } as SocketOptions);
+      const socket = new Socket({ handle: handle as BoundSocket, onread: reading });
       server.emit("connection", socket.on("close", countClose));
     };
   });

@@ -136,6 +136,9 @@ test("an exit sends the last output, and closes all connections and ports", asyn
   const last = new SocketEnd(host, accepted.socket).write("last");
   host.emit(last, { type: "process.exit", code: 0, reason: "stopped" });
 
-  expect(String(Buffer.concat(await client.toArray()))).toBe("last");
+  // The connection ends with a reset.
+  let received = "";
+  await new Promise((resolve) => client.on("data", (it) => (received += it)).on("close", resolve));
+  expect(received).toBe("last");
   await expect(once(connect(port, ADDRESS), "connect")).rejects.toThrow("ECONNREFUSED");
 });

@@ -1,5 +1,5 @@
 import { Writable } from "node:stream";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SlabPool } from "../../common/io/slab.ts";
 import { RecordWriter } from "./tls-records.ts";
@@ -37,7 +37,7 @@ test("however frames are grouped into writes, the last record has only bytes of 
   const pool = Object.assign(new SlabPool(), { poison: 0xff });
 
   await fc.assert(
-    fc.asyncProperty(fc.array(FRAME, { minLength: 1, maxLength: 12 }), async (plans) => {
+    fc.property(fc.array(FRAME, { minLength: 1, maxLength: 12 }), async (plans) => {
       const frames = plans.map(({ length }, index) => frameOf(length, index));
       const all = Buffer.concat(frames);
       const records: Buffer[] = [];

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { parseProperties, systemProperties } from "./properties.ts";
 
@@ -18,12 +18,12 @@ const text = fc
   .string({ unit: fc.constantFrom(..."aun1\\=:#! \t\n\r\fé€") })
   .map((drawn) => `<${drawn}>`);
 
-test("whatever Java writes is read again, with each separator and each end of a line", () => {
+test("whatever Java writes is read again, with each separator and each end of a line", async () => {
   const entries = fc.array(fc.record({ key: text, value: text }));
   const separator = fc.constantFrom("=", ":", " ", "\t", " = ", "\f:\t");
   const lineEnd = fc.constantFrom("\n", "\r", "\r\n");
 
-  fc.assert(
+  await fc.assert(
     fc.property(entries, separator, lineEnd, (written, between, end) => {
       const lines = written.map(({ key, value }) => `  ${escaped(key)}${between}${escaped(value)}`);
       const expected = written.map((entry, index) => ({ ...entry, line: index + 1 }));

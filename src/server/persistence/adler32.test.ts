@@ -1,5 +1,5 @@
 import { deflateSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ADLER_START, adler32, adler32Plain } from "./adler32.ts";
 import { vectorAdler } from "./adler32-vector.ts";
@@ -10,8 +10,8 @@ function zlibAdler(bytes: Uint8Array): number {
   return stream.readUInt32BE(stream.length - 4);
 }
 
-test("the checksum equals zlib's, however the bytes are divided and aligned", () => {
-  fc.assert(
+test("the checksum equals zlib's, however the bytes are divided and aligned", async () => {
+  await fc.assert(
     fc.property(
       fc.uint8Array({ maxLength: 20_000, size: "max" }),
       fc.array(fc.nat(20_000), { maxLength: 4 }),
@@ -43,11 +43,11 @@ test("no sum overflows on the largest bytes", () => {
   );
 });
 
-test("the vector version is used and gives the same result as plain JavaScript", () => {
+test("the vector version is used and gives the same result as plain JavaScript", async () => {
   const vectors = vectorAdler();
   expect(vectors).not.toBeNull();
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(4096), fc.nat(65_520), fc.nat(65_520), fc.nat(255), (units, a, b, seed) => {
       const bytes = Buffer.alloc(units * 16, seed);
       for (let i = 0; i < bytes.length && seed < 250; i++) {

@@ -2,7 +2,7 @@
  * Power failures at every disk operation: everything that was acknowledged survives, nothing that
  * was never appended appears, and the tree is exactly that of the surviving txns.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
   createTxn,
@@ -300,10 +300,10 @@ class Run {
   }
 }
 
-test("after a crash at any moment, recovery restores a prefix that contains everything acknowledged", () => {
+test("after a crash at any moment, recovery restores a prefix that contains everything acknowledged", async () => {
   let recoveries = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(anyOp, { minLength: 5, maxLength: 60, size: "max" }),
       fc.nat(),

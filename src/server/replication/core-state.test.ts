@@ -2,7 +2,7 @@
  * The cores can be stored as plain data and restored at any moment without a difference in
  * behaviour.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { makeZxid, NO_ZXID, type ServerId, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
@@ -44,8 +44,8 @@ function compare<T>(
   expect(resumed).toEqual(plain);
 }
 
-test("the leader's bookkeeping", () => {
-  fc.assert(
+test("the leader's bookkeeping", async () => {
+  await fc.assert(
     fc.property(steps("propose", "ack2", "ack3", "appended"), (script) => {
       const link = (sid: number, said: string[]): ForwardingLink => ({
         sid: sid as ServerId,
@@ -95,8 +95,8 @@ test("the leader's bookkeeping", () => {
   );
 });
 
-test("a learner's history", () => {
-  fc.assert(
+test("a learner's history", async () => {
+  await fc.assert(
     fc.property(steps("proposal", "commit", "logCommitted", "appended"), (script) => {
       compare(
         script,
@@ -126,8 +126,8 @@ test("a learner's history", () => {
   );
 });
 
-test("a learner's side of the broadcast", () => {
-  fc.assert(
+test("a learner's side of the broadcast", async () => {
+  await fc.assert(
     fc.property(steps("proposal", "commit", "appended"), (script) => {
       compare(
         script,

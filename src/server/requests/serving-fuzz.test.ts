@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { StandaloneClient } from "../../../harness/in-memory/standalone-server.ts";
 import { StandaloneServer } from "../../../harness/in-memory/standalone-server.ts";
@@ -162,9 +162,9 @@ class Player {
   }
 }
 
-test("random requests, chunk sizes and times of commits violate no rule", () => {
+test("random requests, chunk sizes and times of commits violate no rule", async () => {
   let answered = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(event, { minLength: 40, maxLength: 80 }),
       fc.boolean(),

@@ -42,8 +42,6 @@ import {
 } from "./store/znode-records.ts";
 import type { ZnodeStore } from "./store/znode-store.ts";
 
-export type { EphemeralKind } from "./ephemeral-owner.ts";
-
 /**
  * The stat as it is stored and written to snapshots (StatPersisted). Its `cversion` counts only
  * creates; clients see 2 * cversion - numChildren, which counts deletes too. Times are in ms since
@@ -470,7 +468,7 @@ export class DataTree {
     writer.vectorCount(count);
 
     const { arena } = store;
-    for (let child = store.firstChild(node); child !== NO_NODE; ) {
+    for (let child = store.firstChild(node); child !== NO_NODE;) {
       reportProgress();
       const page = store.page(child);
       const at = store.at(child);

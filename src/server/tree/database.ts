@@ -473,7 +473,7 @@ export class Database {
       for (const cursor of this.store.cursors) cursor.removingUnnamed?.(isOwned);
     }
 
-    for (let node = owned.firstOf(sessionId); node !== NO_NODE; ) {
+    for (let node = owned.firstOf(sessionId); node !== NO_NODE;) {
       reportProgress();
 
       // Only during replay can the node have children. They are deleted with it and may be next in

@@ -1,9 +1,9 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { countsInDigest, TreeDigest } from "./digest.ts";
 
-test("sums are modulo 2^64, and digests can be removed in any order", () => {
-  fc.assert(
+test("sums are modulo 2^64, and digests can be removed in any order", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer(), { maxLength: 40, size: "max" }), (crcs) => {
       const digest = new TreeDigest();
       for (const crc of crcs) digest.add(crc);

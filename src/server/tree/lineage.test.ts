@@ -2,7 +2,7 @@
  * Copies of one history go on in any way, and are stored in snapshots. Their lineages must show
  * exactly where they fork.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { lastCommon, MAX_PERIODS, withJump } from "../../../spec/ensemble/lineage.ts";
@@ -95,7 +95,7 @@ const step = fc.record({
   count: fc.nat(3),
 });
 
-test("two lineages name exactly the last txn that both histories have", () => {
+test("two lineages name exactly the last txn that both histories have", async () => {
   const property = fc.property(fc.array(step, { maxLength: 14, size: "max" }), (steps) => {
     const copies = [new Copy(), new Copy(), new Copy()];
     for (const { action, who, from, count } of steps) {
@@ -120,7 +120,7 @@ test("two lineages name exactly the last txn that both histories have", () => {
       }
     }
   });
-  fc.assert(property, { numRuns: 200 });
+  await fc.assert(property, { numRuns: 200 });
 });
 
 test("forgotten periods match nothing", () => {

@@ -168,7 +168,7 @@ export class Quotas {
 
     // Walk the subtree depth first. `end` is the first node that is outside it.
     const end = store.nextAfterSubtree(quotaRoot);
-    for (let node = store.firstChild(quotaRoot); node !== NO_NODE && node !== end; ) {
+    for (let node = store.firstChild(quotaRoot); node !== NO_NODE && node !== end;) {
       if (this.#child(node, LIMITS) !== NO_NODE) this.#recount(node);
       const child = store.firstChild(node);
       node = child === NO_NODE ? store.nextAfterSubtree(node) : child;
@@ -197,7 +197,7 @@ export class Quotas {
 
     // Follow the components of the path below /zookeeper/quota, as far as they exist there.
     let deepestQuota = NO_NODE;
-    for (let slash = 0; slash < length && node !== NO_NODE; ) {
+    for (let slash = 0; slash < length && node !== NO_NODE;) {
       let end = slash + 1;
       while (end < length && path[end] !== SLASH) end++;
 
@@ -234,7 +234,7 @@ export class Quotas {
     let count = 0;
     let bytes = 0;
     const end = top === NO_NODE || top === ROOT ? NO_NODE : store.nextAfterSubtree(top);
-    for (let node = top; node !== NO_NODE && node !== end; ) {
+    for (let node = top; node !== NO_NODE && node !== end;) {
       reportProgress();
       count++;
       bytes += Math.max(0, store.word(node, DATA_LENGTH));

@@ -296,7 +296,7 @@ export class TreeEdits {
     const store = this.#store;
 
     // Descend to a leaf, remove it, and continue at its parent.
-    for (let node = top; ; ) {
+    for (let node = top; ;) {
       const child = store.firstChild(node);
       if (child !== NO_NODE) {
         node = child;

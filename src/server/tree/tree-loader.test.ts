@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OPEN_ACL } from "./acl/acl.ts";
@@ -254,11 +254,11 @@ test("an ACL of any length can be read, because it was acknowledged", () => {
   expect(database.tree.acl(database.tree.get("/x")!)).toEqual(acl);
 });
 
-test("nodes may come in any order in which parents precede their children, and each only once", () => {
+test("nodes may come in any order in which parents precede their children, and each only once", async () => {
   const steps = fc.array(fc.tuple(fc.nat(), fc.constantFrom("a", "b", "ab", "ä")), {
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (chosen) => {
       const paths = [""];
       for (const [parent, name] of chosen) paths.push(`${paths[parent % paths.length]}/${name}`);
@@ -274,14 +274,14 @@ test("nodes may come in any order in which parents precede their children, and e
   );
 });
 
-test("a tree replaces one of any size", () => {
+test("a tree replaces one of any size", async () => {
   const bodyOf = (count: number) =>
     Array.from({ length: count })
       .reduce((body: Body, _, at) => body.node(`/n${at}`), new Body().node(""))
       .end();
   const count = fc.nat(40).map((hundreds) => hundreds * 100);
 
-  fc.assert(
+  await fc.assert(
     fc.property(count, fc.option(count), (before, after) => {
       const { database } = load(bodyOf(before));
       const fresh = after === null ? new Database() : load(bodyOf(after)).database;

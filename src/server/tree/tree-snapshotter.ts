@@ -197,7 +197,7 @@ export class TreeSnapshotter implements TreeCursor {
 
     // Only the ancestors of the next node are written and still have children to come.
     let firstUnwritten = this.#next;
-    for (let node = this.#next; node !== NO_NODE && node !== ROOT; ) {
+    for (let node = this.#next; node !== NO_NODE && node !== ROOT;) {
       for (let child = firstUnwritten; child !== NO_NODE; child = store.nextSibling(child)) {
         reportProgress();
         if (!isRemoved(child) || this.#isCreatedSinceStart(child)) continue;

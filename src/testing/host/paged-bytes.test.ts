@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { PagedBytes } from "./paged-bytes.ts";
 
@@ -8,8 +8,8 @@ const changes = fc.oneof(
   fc.record({ size: offsets }),
 );
 
-test("writes and resizes give the same bytes as a plain buffer, and do not change earlier versions", () => {
-  fc.assert(
+test("writes and resizes give the same bytes as a plain buffer, and do not change earlier versions", async () => {
+  await fc.assert(
     fc.property(fc.array(changes, { maxLength: 8 }), offsets, offsets, (steps, offset, length) => {
       let plain = Buffer.alloc(0);
       let paged = PagedBytes.EMPTY;

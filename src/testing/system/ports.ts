@@ -95,7 +95,7 @@ function forward(socket: Socket, network: SimNetwork, clock: VirtualClock, serve
   });
   pinger.start(stream);
 
-  socket.on("data", (chunk) => {
+  socket.on("data", (chunk: Buffer) => {
     pinger.observe(chunk);
     stream?.write(chunk);
   });

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { cut, cutsArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import { slabPool } from "../../io/slab.ts";
@@ -10,9 +10,9 @@ function taken(queue: ChunkQueue): string {
   return queue.bytes.toString("latin1", queue.start, queue.end);
 }
 
-test("bytes are returned in order, whatever sizes are requested", () => {
+test("bytes are returned in order, whatever sizes are requested", async () => {
   const sizes = fc.array(fc.nat(50), { minLength: 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), cutsArbitrary, sizes, (bytes, cuts, takes) => {
       const queue = new ChunkQueue();
       let out = "";
@@ -39,11 +39,11 @@ test("nothing can be taken from an empty queue", () => {
   expect(queue.take(1)).toBe(false);
 });
 
-test("what was taken stays valid until `copyUnread`, although chunks and slabs are reused", () => {
+test("what was taken stays valid until `copyUnread`, although chunks and slabs are reused", async () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 900 }), { minLength: 1 });
   const bytes = Buffer.from(Array.from({ length: 5000 }, (_, i) => i % 151));
 
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, sizes, fc.boolean(), (cuts, takes, copies) => {
       const queue = new ChunkQueue();
       const out: Buffer[] = [];

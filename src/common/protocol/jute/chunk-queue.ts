@@ -12,7 +12,9 @@ import { type Slab, slabPool } from "../../io/slab.ts";
 
 const EMPTY_BUFFER = Buffer.alloc(0);
 
-/** A peer that announces a long message gets at most this many times the memory that it has filled. */
+/**
+ * A peer that announces a long message gets at most this many times the memory that it has filled.
+ */
 const MAX_GROWTH = 8;
 
 export class ChunkQueue {

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cut, cutsArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import { FrameDecoder } from "./frame-decoder.ts";
@@ -26,8 +26,8 @@ function decode(decoder: FrameDecoder, chunks: readonly Buffer[]): string[] {
   return frames;
 }
 
-test("frames are complete however the stream was divided", () => {
-  fc.assert(
+test("frames are complete however the stream was divided", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 90 }), { maxLength: 12 }),
       cutsArbitrary,
@@ -40,8 +40,8 @@ test("frames are complete however the stream was divided", () => {
   );
 });
 
-test("invalid input causes the same error however it was divided", () => {
-  fc.assert(
+test("invalid input causes the same error however it was divided", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), cutsArbitrary, (garbage, sizes) => {
       const bytes = Buffer.concat([stream(Buffer.from("good")), garbage]);
       expect(decode(new FrameDecoder(64), cut(bytes, sizes))).toEqual(
@@ -51,8 +51,8 @@ test("invalid input causes the same error however it was divided", () => {
   );
 });
 
-test("chunks can all be pushed before the first frame is requested", () => {
-  fc.assert(
+test("chunks can all be pushed before the first frame is requested", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 30 })), cutsArbitrary, (frames, sizes) => {
       const decoder = new FrameDecoder();
       for (const chunk of cut(stream(...frames), sizes)) decoder.push(chunk);
@@ -94,8 +94,8 @@ test("a frame that begins where a chunk begins is not copied, even after one tha
   expect(decoder.bytes).toBe(second);
 });
 
-test("frames are complete even if the memory of chunks is reused", () => {
-  fc.assert(
+test("frames are complete even if the memory of chunks is reused", async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 }), { maxLength: 8 }),
       cutsArbitrary,

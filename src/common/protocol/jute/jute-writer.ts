@@ -29,7 +29,7 @@ export class JuteWriter {
   /** Size in bytes of each allocation, unless a message needs more. */
   readonly slabBytes: number;
 
-  /** With a pool: the slab that holds the result of the last `take`, for its receiver to release. */
+  /** With a pool: the slab with the result of the last `take`, for its receiver to release. */
   takenSlab: Slab | null = null;
 
   #slab: Buffer = EMPTY_BUFFER;

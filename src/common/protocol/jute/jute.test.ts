@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { AssertionFailure } from "../../assert.ts";
 import { JuteError, JuteReader } from "./jute-reader.ts";
@@ -55,12 +55,12 @@ describe("golden bytes", () => {
 });
 
 describe("reading", () => {
-  test("values are read as they were written", () => {
+  test("values are read as they were written", async () => {
     const long = fc.maxSafeInteger();
     const int64 = fc.bigInt({ min: -(2n ** 63n), max: 2n ** 63n - 1n });
     const text = fc.option(fc.oneof(fc.string(), fc.string({ unit: "binary", maxLength: 40 })));
 
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.integer(),
         long,
@@ -178,8 +178,8 @@ describe("the writer's memory", () => {
     expect(writer.take()).toEqual(Buffer.concat(parts));
   });
 
-  test("bytes that were taken do not change any more", () => {
-    fc.assert(
+  test("bytes that were taken do not change any more", async () => {
+    await fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 60 }), { maxLength: 30 }), (messages) => {
         const writer = new JuteWriter(64);
         const taken = messages.map((message) => {

@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { cut, cutsArbitrary, zxidArbitrary } from "../../../../harness/wire/arbitrary-records.ts";
 import type { Epoch, PeerState, ServerId } from "../../../../spec/vocabulary.ts";
@@ -71,8 +71,8 @@ function decode(side: "acceptor" | "initiator", chunks: readonly Buffer[]): unkn
 }
 
 describe("the stream", () => {
-  test("the accepting side reads an introduction, then notifications, however the stream is divided", () => {
-    fc.assert(
+  test("the accepting side reads an introduction, then notifications, however the stream is divided", async () => {
+    await fc.assert(
       fc.property(
         initialArbitrary,
         fc.array(notificationArbitrary),
@@ -87,8 +87,8 @@ describe("the stream", () => {
     );
   });
 
-  test("the connecting side reads only notifications", () => {
-    fc.assert(
+  test("the connecting side reads only notifications", async () => {
+    await fc.assert(
       fc.property(fc.array(notificationArbitrary), cutsArbitrary, (notifications, sizes) => {
         expect(decode("initiator", cut(encode(null, notifications), sizes))).toEqual(
           notifications.map((notification) => ({ type: "NOTIFICATION", notification })),
@@ -97,8 +97,8 @@ describe("the stream", () => {
     );
   });
 
-  test("invalid input causes the same messages and the same error however it was divided", () => {
-    fc.assert(
+  test("invalid input causes the same messages and the same error however it was divided", async () => {
+    await fc.assert(
       fc.property(
         initialArbitrary,
         fc.uint8Array({ maxLength: 120 }),

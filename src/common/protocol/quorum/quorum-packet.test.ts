@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import {
   arbitraryOf,
@@ -58,16 +58,16 @@ function decode(chunks: readonly Buffer[], limit?: number): unknown[] {
   return packets;
 }
 
-test("packets are complete however the stream was divided", () => {
-  fc.assert(
+test("packets are complete however the stream was divided", async () => {
+  await fc.assert(
     fc.property(fc.array(packetArbitrary, { maxLength: 8 }), cutsArbitrary, (packets, sizes) => {
       expect(decode(cut(encode(...packets), sizes))).toEqual(packets);
     }),
   );
 });
 
-test("frames are complete even if the memory of chunks is reused", () => {
-  fc.assert(
+test("frames are complete even if the memory of chunks is reused", async () => {
+  await fc.assert(
     fc.property(fc.array(packetArbitrary, { maxLength: 8 }), cutsArbitrary, (packets, sizes) => {
       const decoder = new QuorumPacketDecoder();
       const seen: QuorumPacket[] = [];
@@ -87,8 +87,8 @@ test("frames are complete even if the memory of chunks is reused", () => {
   );
 });
 
-test("invalid input causes the same packets and the same error however it was divided", () => {
-  fc.assert(
+test("invalid input causes the same packets and the same error however it was divided", async () => {
+  await fc.assert(
     fc.property(
       packetArbitrary,
       fc.uint8Array({ maxLength: 120 }),
@@ -238,8 +238,8 @@ describe("what a leader of Apache ZooKeeper 3.8.0 sent to a learner", () => {
     ]);
   });
 
-  test("the raw stream ends at its last byte, however it was divided", () => {
-    fc.assert(
+  test("the raw stream ends at its last byte, however it was divided", async () => {
+    await fc.assert(
       fc.property(cutsArbitrary, (sizes) => {
         expect(follow(cut(stream, sizes))).toEqual({ packets, snapshot });
       }),

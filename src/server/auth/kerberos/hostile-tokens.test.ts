@@ -2,7 +2,7 @@
  * Tokens that follow the grammar but contain what no client sends. An exception would end the
  * server.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type DerNode, KerberosClient } from "../../../../harness/wire/kerberos-client.ts";
 import { simCryptography } from "../../../testing/host/sim-cryptography.ts";
@@ -113,10 +113,10 @@ test("an unchanged login succeeds", () => {
   });
 });
 
-test("whatever a token contains, the login is decided without an exception", () => {
+test("whatever a token contains, the login is decided without an exception", async () => {
   const seen = new Map<AuthStep["state"], number>();
 
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(change, { minLength: 1, maxLength: 3 }),
       fc.boolean(),

@@ -1,5 +1,5 @@
 import { constants, deflateRawSync, gunzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { Random } from "../../../testing/random.ts";
 import type { SnapshotCompression } from "../file-names.ts";
@@ -53,8 +53,8 @@ const pieceBytes = fc.oneof(fc.integer({ min: 7, max: 40 }), fc.integer({ min: 4
 
 test.for(["none", "gzip", "snappy"] as const)(
   "%s gives the bytes back, wherever they are cut into pieces",
-  (method) => {
-    fc.assert(
+  async (method) => {
+    await fc.assert(
       fc.property(content, pieceBytes, pieceBytes, (plain, written, read) => {
         const file = compressed(method, plain, written);
         return plain.equals(

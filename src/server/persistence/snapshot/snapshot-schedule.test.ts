@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
 import type { ServerId, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
@@ -29,8 +29,8 @@ const QUORUMS: QuorumConfig[] = [
   { voters: ids(1, 2, 3), also: [{ voters: ids(3, 4, 5) }] },
 ];
 
-test("the voters that write slices in the same second leave a quorum undisturbed, and none waits long", () => {
-  fc.assert(
+test("the voters that write slices in the same second leave a quorum undisturbed, and none waits long", async () => {
+  await fc.assert(
     fc.property(
       fc.constantFrom(...QUORUMS),
       fc.array(fc.nat(3000), { minLength: 9, maxLength: 9 }),

@@ -573,7 +573,7 @@ function snappyOf(plain: Buffer): Buffer {
 function snappyBlock(plain: Buffer): Buffer {
   const out: number[] = [(plain.length & 0x7f) | 0x80, plain.length >> 7];
 
-  for (let at = 0; at < plain.length; ) {
+  for (let at = 0; at < plain.length;) {
     let run = 1;
     while (run < 11 && plain[at + run] === plain[at]) run++;
 

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import { isQuorum, type QuorumConfig } from "../../../../spec/quorum.ts";
@@ -104,7 +104,7 @@ test("the chart's guard quorumHasLogged alone decides what is committed", () => 
   expect(leader.out()).toEqual(["log 2", "deliver 1", "deliver 2"]);
 });
 
-test("whatever the quorum rule is, exactly what a quorum has acknowledged is committed", () => {
+test("whatever the quorum rule is, exactly what a quorum has acknowledged is committed", async () => {
   const rules: QuorumConfig[] = [
     { voters: ids(1, 2, 3, 4) },
     { voters: ids(1, 2, 3, 4, 5) },
@@ -113,7 +113,7 @@ test("whatever the quorum rule is, exactly what a quorum has acknowledged is com
   ];
   const acks = fc.array(fc.tuple(fc.constantFrom(...ids(1, 2, 3, 4, 5)), fc.nat(3)));
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...rules), acks, (quorum, given) => {
       const { broadcast, propose } = leading();
       broadcast.changeQuorum(quorum);

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { PoisonedEntryMemory } from "../../../../harness/poisoned-memory.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
@@ -100,7 +100,7 @@ describe.each([
   ["slabs", () => new EntryMemory()],
   ["memory that is spoilt at once", () => new PoisonedEntryMemory()],
 ] as const)("in %s", (_, memory) => {
-  test("entries in the list, and entries that may still be committed, are not overwritten", () => {
+  test("entries in the list, and entries that may still be committed, are not overwritten", async () => {
     const play = (limit: number, all: readonly Step[]): void => {
       const run = new Play(limit, memory());
       for (const step of all) {
@@ -108,7 +108,7 @@ describe.each([
         run.check();
       }
     };
-    fc.assert(fc.property(fc.integer({ min: 1, max: 40 }), steps, play), { numRuns: 40 });
+    await fc.assert(fc.property(fc.integer({ min: 1, max: 40 }), steps, play), { numRuns: 40 });
   });
 });
 

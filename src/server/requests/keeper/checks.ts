@@ -10,9 +10,7 @@ import type { NodeNumbers } from "../../tree/data-tree.ts";
 import { highHalf, kindOfOwner, lowHalf } from "../../tree/ephemeral-owner.ts";
 
 type CheckType =
-  | typeof OpCode.check
-  | typeof KeeperOpCode.checkNotExists
-  | typeof KeeperOpCode.checkStat;
+  typeof OpCode.check | typeof KeeperOpCode.checkNotExists | typeof KeeperOpCode.checkStat;
 
 export type Check = Extract<MultiOp | KeeperChange, { readonly type: CheckType }>;
 

@@ -86,7 +86,7 @@ describe("discovery", () => {
     expect(dataIn(other.one(...op.getData(FEATURE_FLAGS_PATH)))).toHaveLength(2);
     expect(String(dataIn(other.one(...op.getData("/keeper"))))).toBe("mine");
     expect(other.one(...op.getChildren("/keeper")).body.toString("hex")).toBe(
-      "00000001" + "00000004" + Buffer.from("mine").toString("hex"),
+      ["00000001", "00000004", Buffer.from("mine").toString("hex")].join(""),
     );
   });
 

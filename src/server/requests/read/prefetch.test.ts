@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import { request } from "../../../../harness/wire/raw-client.ts";
@@ -34,12 +34,12 @@ const asked: fc.Arbitrary<op.RawRequest> = fc.oneof(
   fc.string({ maxLength: 300 }).map((text) => op.getData(text)),
 );
 
-test("requests in one chunk get the same answers as single ones", () => {
+test("requests in one chunk get the same answers as single ones", async () => {
   const ahead = stage();
   const single = stage();
   let xid = 1;
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(asked, { minLength: 1, maxLength: 250 }), fc.nat(200), (requests, cut) => {
       const frames = requests.map(([type, write]) => request(xid++, type, write));
       const bytes = Buffer.concat(frames);
@@ -57,12 +57,12 @@ test("requests in one chunk get the same answers as single ones", () => {
   );
 });
 
-test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
+test("prefetching arbitrary bytes throws nothing and changes nothing", async () => {
   const { database } = stage();
   const before = database.digest;
   const { warmer } = database.tree;
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 400 }), fc.nat(400), (bytes, at) => {
       warmer.announce(bytes, Math.min(at, bytes.length), bytes.length);
       warmer.warm();
@@ -70,7 +70,7 @@ test("prefetching arbitrary bytes throws nothing and changes nothing", () => {
   );
 
   const server = stage();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(fc.oneof(fc.constantFrom(0, 0, 0, 1, 4, 16, 255), fc.nat(255)), {
         minLength: 130,

@@ -331,7 +331,7 @@ test("long requests are answered even if nothing else causes a turn", () => {
   server.service.data(second.socket, Buffer.concat(three), effects);
   server.perform(effects);
 
-  for (let again = true; again; ) {
+  for (let again = true; again;) {
     const turn: Effects = [];
     server.service.flush(turn);
     server.perform(turn);

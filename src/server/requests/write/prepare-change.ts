@@ -481,7 +481,7 @@ export class PrepareChange {
     const nodes = [top];
     this.#searchedNodes++;
 
-    for (let level = [top]; level.length > 0; ) {
+    for (let level = [top]; level.length > 0;) {
       // Children are counted before they are listed, because they may be millions.
       const childCount = level.reduce((sum, node) => sum + node.childCount, 0);
       if (nodes.length + childCount > limit) return ErrorCode.NOTEMPTY;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { onlyPerms } from "../../../../harness/fixtures/write-errors.ts";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
@@ -488,8 +488,8 @@ test.each([
   [", and nobody gets past a quota by writing faster", true],
 ])(
   "txns are the same to the byte, with the right digest, whenever earlier ones are applied%s",
-  (_, enforceQuota) => {
-    fc.assert(
+  async (_, enforceQuota) => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const eager = new StandaloneServer({ enforceQuota });
         const lazy = new StandaloneServer({ enforceQuota });

@@ -1,10 +1,10 @@
 import { crc32 as zlibCrc32 } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { copyWithCrc32, crc32, crc32Words } from "./crc32.ts";
 
-test("it is zlib's CRC-32, for short and long input, in pieces or at once", () => {
-  fc.assert(
+test("it is zlib's CRC-32, for short and long input, in pieces or at once", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 700, size: "max" }), fc.nat(), (bytes, cut) => {
       const middle = cut % (bytes.length + 1);
       const first = crc32(bytes, 0, middle, 0);
@@ -13,9 +13,9 @@ test("it is zlib's CRC-32, for short and long input, in pieces or at once", () =
   );
 });
 
-test("a copy has the same checksum, and changes nothing beside its place", () => {
+test("a copy has the same checksum, and changes nothing beside its place", async () => {
   const input = fc.uint8Array({ maxLength: 400, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(input, fc.integer(), (bytes, before) => {
       const source = new DataView(Uint8Array.from([1, 2, 3, ...bytes, 4]).buffer, 1);
       const target = new Uint8Array(bytes.length + 2).fill(7);
@@ -27,8 +27,8 @@ test("a copy has the same checksum, and changes nothing beside its place", () =>
   );
 });
 
-test("words count as their big-endian bytes", () => {
-  fc.assert(
+test("words count as their big-endian bytes", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.integer(), { maxLength: 20 }), fc.integer(), (values, before) => {
       const bytes = Buffer.alloc(values.length * 4);
       for (const [i, value] of values.entries()) bytes.writeInt32BE(value, i * 4);

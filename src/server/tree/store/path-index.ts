@@ -143,7 +143,7 @@ export class PathIndex {
   /** Puts each node of a detached chain into the bucket where it now belongs. */
   #rehash(chain: Znode): void {
     const records = this.#records;
-    for (let node = chain; node !== NO_NODE; ) {
+    for (let node = chain; node !== NO_NODE;) {
       const next = records.word(node, NEXT_IN_BUCKET) as Znode;
       const bucket = this.#bucketOf(records.word(node, PATH_CRC));
       records.setWord(node, NEXT_IN_BUCKET, this.#heads[bucket]!);

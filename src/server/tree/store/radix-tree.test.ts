@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RadixTree } from "./radix-tree.ts";
 import { TextMap } from "./text-map.ts";
@@ -17,8 +17,8 @@ test.each([
     prefix: "x".repeat(16_381),
     numRuns: 5,
   },
-])("a $name behaves like a Map", ({ create, prefix, numRuns }) => {
-  fc.assert(
+])("a $name behaves like a Map", async ({ create, prefix, numRuns }) => {
+  await fc.assert(
     fc.property(steps, (steps) => {
       const tested = create();
       const map = new Map<string, number>();

@@ -121,7 +121,7 @@ export class RadixTree<V> {
 
   /** The last node on the way to this key that is not deeper than `depth`. */
   #descend(key: string, depth: number): Node<V> {
-    for (let node = this.#root; ; ) {
+    for (let node = this.#root; ;) {
       const child = childFor(node, key);
       if (child === undefined || child.depth > depth) return node;
       node = child;

@@ -1,6 +1,6 @@
 /** The store's memory follows its live nodes, and no node is changed when others make it move. */
 import { randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { NODE_BYTES, ROOT, type Znode } from "./znode-records.ts";
 import { ZnodeStore } from "./znode-store.ts";
@@ -63,7 +63,7 @@ class CheckedStore {
   }
 }
 
-test("memory follows the live nodes through any waves of creates, resizes and deletes", () => {
+test("memory follows the live nodes through any waves of creates, resizes and deletes", async () => {
   const wave = fc.record({
     action: fc.constantFrom("create", "resize", "remove"),
     size: fc.oneof(
@@ -89,7 +89,7 @@ test("memory follows the live nodes through any waves of creates, resizes and de
       store.check();
     }
   });
-  fc.assert(property, { numRuns: 25 });
+  await fc.assert(property, { numRuns: 25 });
 });
 
 test("nodes that stop growing do not hold on to the memory of those that go on", () => {

@@ -197,7 +197,7 @@ export class ZnodeStore extends ZnodeRecords {
   #raiseSnapshotsBase(by: number): void {
     this.#snapshotsBase += by;
 
-    for (let node = ROOT; node !== NO_NODE; ) {
+    for (let node = ROOT; node !== NO_NODE;) {
       const marks = this.word(node, MARKS);
       const distance = Math.max(0, (marks >>> 1) - by);
       this.setWord(node, MARKS, (distance << 1) | (marks & 1));
@@ -657,7 +657,7 @@ export class ZnodeStore extends ZnodeRecords {
    */
   #hasPath(node: Znode, bytes: Uint8Array, end: number): boolean {
     let at = end;
-    for (let here = node; here !== ROOT; ) {
+    for (let here = node; here !== ROOT;) {
       const page = this.page(here);
       const record = this.at(here);
 

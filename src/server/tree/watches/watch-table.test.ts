@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { EventType } from "../../../common/protocol/watch-events.ts";
@@ -262,7 +262,7 @@ function ancestors(path: string): string[] {
   return names.map((_, i) => `/${names.slice(0, i).join("/")}`);
 }
 
-test("the table behaves like a simple set of registrations", () => {
+test("the table behaves like a simple set of registrations", async () => {
   const connections = Array.from({ length: 4 }, (_, i): Connection => ({ name: `c${i}` }));
   const watcher = fc.constantFrom(...connections);
   const path = fc.constantFrom("/", "/a", "/b", "/a/a", "/a/b", "/a/a/a");
@@ -292,7 +292,7 @@ test("the table behaves like a simple set of registrations", () => {
     { weight: 4, arbitrary: fc.record({ do: fc.constant("trigger" as const), path, type }) },
   );
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 80, size: "max" }), (steps) => {
       const { watches, take } = table();
       const plain = new PlainWatches();
