@@ -183,11 +183,11 @@ function testSending(open: Open): void {
     async ({ sizes }) => {
       const { host, dialed, accepted } = await open();
 
-      const slabs: OverwrittenSlab[] = [];
+      const slabs: Slab[] = [];
       const writes: Effect[] = [];
       for (let at = 0; at < FLOOD.length;) {
         const size = sizes[writes.length % sizes.length]!;
-        const slab = new OverwrittenSlab(Math.max(size, SLAB_BYTES));
+        const slab = overwrittenSlab(Math.max(size, SLAB_BYTES));
         const length = FLOOD.copy(slab.memory, 0, at, at + size);
         slabs.push(slab);
         writes.push(accepted.write(slab.memory.subarray(0, length), slab));
@@ -196,7 +196,7 @@ function testSending(open: Open): void {
       host.emit(...writes);
 
       expect((await dialed.receives(FLOOD.length)).equals(FLOOD), "the same bytes").toBe(true);
-      expect(Math.max(...slabs.map(({ releases }) => releases))).toBe(1);
+      expect(Math.max(...slabs.map(({ generation }) => generation))).toBe(1);
     },
   );
 
@@ -280,16 +280,7 @@ function testClosing(open: Open): void {
   });
 }
 
-/** A slab that is used for something else as soon as it is released. */
-class OverwrittenSlab extends Slab {
-  releases = 0;
-
-  constructor(bytes: number) {
-    super(bytes, () => {});
-  }
-
-  override readonly release = (): void => {
-    this.releases++;
-    this.memory.fill(0xee);
-  };
+/** A slab with one holder, which is used for something else as soon as it is free. */
+function overwrittenSlab(bytes: number): Slab {
+  return new Slab(bytes, ({ memory }) => memory.fill(0xee)).hold();
 }

@@ -2,7 +2,7 @@
  * The command lines with which tests start real processes: servers of Zoetrope and of Apache
  * ZooKeeper, the commands of bin/zoetrope, and Apache's shell.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../checkout.ts";
@@ -88,10 +88,13 @@ export function apacheLauncher(
     const readOnly = /^readonlymode\.enabled=true$/m.test(readFileSync(configFile, "utf8"));
     const properties = ["-Dzookeeper.jmx.log4j.disable=true", `-Dreadonlymode.enabled=${readOnly}`];
 
+    // Only Debian's own JDK finds Debian's native library for Snappy by itself.
+    const natives = `-Djava.library.path=${globSync("/usr/lib/*/jni").join(":")}`;
+
     const main = "org.apache.zookeeper.server.quorum.QuorumPeerMain";
     return {
       command: "java",
-      args: [...jvmArgs, ...properties, "-cp", classPath, main, configFile],
+      args: [...jvmArgs, ...properties, natives, "-cp", classPath, main, configFile],
     };
   };
 }
