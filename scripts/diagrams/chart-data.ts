@@ -16,6 +16,7 @@ import {
   type Chart,
   type ChartData,
   type Layout,
+  type Marker,
   type State,
   type Text,
   type TextLine,
@@ -62,7 +63,7 @@ export function serializeChart(
     }),
   );
 
-  const coverage = coverageOf(data, machine);
+  const coverage = coverageOf(data, machine, places);
   const transitions = nodes.flatMap((node) =>
     drawnTransitions(node, sources).map(
       ({ key, target, trigger, guard, configKeys, index, ...drawn }) =>
@@ -82,8 +83,8 @@ export function serializeChart(
           description: drawn.description || undefined,
           place: places.transition(id, pathOf(node), configKeys, index),
           takenBy: coverage.taken(key),
-          untaken: data.unfired[id]?.[key],
-          whyNoModelBasedTest: UNTAKEN[id]?.[key],
+          untaken: coverage.taken(key) && data.unfired[id]?.[key],
+          whyNoModelBasedTest: coverage.taken(key) && UNTAKEN[id]?.[key],
         }),
     ),
   );
@@ -123,7 +124,7 @@ export function serializeLayout(
     boxes: states.map(boxOf),
     arrows,
     dots: dots.map(areaOf),
-    anywhere: anywhere.map(({ content, ...rect }) => textOf(rect, content as Content)),
+    anywhere: anywhere.map(({ content, ...rect }) => markerOf(rect, content as Content, chart)),
     ...(caption && { caption: textOf(caption, caption.content) }),
   };
 }
@@ -134,13 +135,14 @@ function shapeOf({ kind, children, isClosed }: DrawnState): Box["shape"] {
   return kind === "final" ? "final" : "leaf";
 }
 
-function boxOf({ state, content, way, differs, ...rect }: PlacedState): Box {
+function boxOf({ state, content, way, differs, wing, ...rect }: PlacedState): Box {
   // The first line is the state's name.
   const [name, ...rows] = linesOf(content);
   return withoutBlanks<Box>({
     path: state.path,
     shape: shapeOf(state),
     area: areaOf(rect),
+    wing: wing && areaOf(wing),
     nameWidth: name?.width ?? 0,
     rows: rows.length > 0 ? rows : undefined,
     way,
@@ -149,9 +151,7 @@ function boxOf({ state, content, way, differs, ...rect }: PlacedState): Box {
 }
 
 function arrowOf({ edge, points, label, way, differs, isShort }: PlacedEdge, chart: Chart): Arrow {
-  const transitions = (edge?.transitions ?? []).map(({ key }) =>
-    chart.transitions.findIndex((transition) => transition.key === key),
-  );
+  const transitions = (edge?.transitions ?? []).map(({ key }) => indexOf(key, chart));
 
   return withoutBlanks<Arrow>({
     line: roundedPath(points),
@@ -161,6 +161,19 @@ function arrowOf({ edge, points, label, way, differs, isShort }: PlacedEdge, cha
     differs,
     isShort,
   });
+}
+
+function markerOf(rect: Rect, { blocks }: Content, chart: Chart): Marker {
+  const [heading, ...lines] = blocks.flatMap(({ rows }) => rows).map(({ line }) => line);
+  const rows = [...Map.groupBy(lines, ({ keys = [] }) => keys)].map(([keys, ofRow]) => ({
+    transitions: keys.map((key) => indexOf(key, chart)),
+    lines: ofRow.map(textLineOf),
+  }));
+  return { area: areaOf(rect), heading: textLineOf(heading!), rows };
+}
+
+function indexOf(key: string, { transitions }: Chart): number {
+  return transitions.findIndex((transition) => transition.key === key);
 }
 
 function textOf(rect: Rect, content: Content): Text {

@@ -159,7 +159,8 @@ function takenByAll(
   coverage: Coverage,
 ): readonly CoverageSource[] | undefined {
   const [taken, ...others] = group.map(({ key }) => coverage.taken(key));
-  return taken?.filter((source) => others.every((other) => other?.includes(source) ?? true));
+  if (others.includes(undefined)) return undefined;
+  return taken?.filter((source) => others.every((other) => other?.includes(source)));
 }
 
 /** Groups transitions that differ only in their event. */

@@ -3,22 +3,24 @@
  * kinds of checks have taken it. The diagrams show this as marks. A transition's key is "path
  * EVENT#index": its state, its event, and its index among the alternatives.
  *
- * The data is measured for each release. A chart may change in between, and its pages then say that
- * its coverage is stale.
+ * The data is measured for each release, and a chart may change in between. A key may then name
+ * another transition, so a measurement counts only for a transition with the same fingerprint.
  */
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import * as S from "effect/Schema";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { inCheckout } from "../../harness/checkout.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/chart-data.ts";
 import { drawnTransitions } from "./chart-model.ts";
+import type { SpecPlaces } from "./spec-places.ts";
 
 /** The coverage of one chart. */
 export interface Coverage {
   /** Whether the chart has changed since its coverage was measured. */
   readonly isStale: boolean;
 
-  /** The kinds of checks that have taken the transition; undefined if that was not measured. */
+  /** The kinds of checks that have taken the transition; undefined if it is new or has changed. */
   taken(key: string): readonly CoverageSource[] | undefined;
 }
 
@@ -26,8 +28,8 @@ const by = <A>(value: S.Codec<A>) => S.Record(S.String, value);
 
 /** The schema of `COVERAGE_FILE`. All its tables are by the id of a chart. */
 export const CoverageData = S.Struct({
-  /** The `fingerprintOf` each chart at the time of the measurement. */
-  fingerprints: by(S.String),
+  /** The `fingerprintsOf` each chart at the time of the measurement. */
+  fingerprints: by(by(S.String)),
 
   charts: by(by(S.Array(S.Literals(COVERAGE_SOURCES)))),
 
@@ -40,29 +42,46 @@ export const COVERAGE_FILE = inCheckout("scripts/diagrams/chart-coverage/coverag
 
 export const NO_COVERAGE: Coverage = { isStale: false, taken: () => undefined };
 
-export function coverageOf(data: CoverageData, machine: AnyStateMachine): Coverage {
+type GuardSources = Pick<SpecPlaces, "codeOfGuard">;
+
+export function coverageOf(
+  data: CoverageData,
+  machine: AnyStateMachine,
+  sources: GuardSources,
+): Coverage {
+  const measured = data.fingerprints[machine.id] ?? {};
+  const current = fingerprintsOf(machine, sources);
+
   return {
-    isStale: data.fingerprints[machine.id] !== fingerprintOf(machine),
-    taken: (key) => data.charts[machine.id]?.[key],
+    isStale: !isDeepStrictEqual(measured, current),
+    taken: (key) => (measured[key] === current[key] ? data.charts[machine.id]?.[key] : undefined),
   };
 }
 
 /**
- * A hash of the chart's transitions, with the names of their guards, targets and effects. Their
- * descriptions are left out, because new words cannot change what a check reaches.
+ * By key, a hash of what each transition does, and of the code that decides whether it is taken:
+ * its own guard, and those of the alternatives that are tried before it. Descriptions and comments
+ * are left out, because new words cannot change what a check reaches.
  */
-export function fingerprintOf(machine: AnyStateMachine): string {
-  const transitionsBelow = (node: AnyStateNode): unknown[] => [
-    drawnTransitions(node, {}).map(({ key, guard, target, effects, handler }) => [
-      key,
-      guard,
-      target,
-      effects,
-      handler,
-    ]),
-    ...Object.values(node.states).map(transitionsBelow),
-  ];
+export function fingerprintsOf(
+  machine: AnyStateMachine,
+  sources: GuardSources,
+): Record<string, string> {
+  const codeOf = (condition: string): string[] =>
+    condition
+      .split(" ")
+      .map((word) =>
+        word in machine.implementations.guards ? sources.codeOfGuard(machine.id, word) : word,
+      );
 
-  const text = JSON.stringify(transitionsBelow(machine.root));
-  return createHash("sha256").update(text).digest("hex").slice(0, 12);
+  const entriesBelow = (node: AnyStateNode): [string, string][] => [
+    ...drawnTransitions(node, {}).map((transition, at, all): [string, string] => {
+      const { key, index, target, reenter, effects, assigns, handler, checks = "" } = transition;
+      const guards = all.slice(at - index, at + 1).map(({ guard }) => codeOf(guard));
+      const facts = [guards, codeOf(checks), target, reenter, effects, assigns, handler];
+      return [key, hash("sha256", JSON.stringify(facts)).slice(0, 12)];
+    }),
+    ...Object.values(node.states).flatMap(entriesBelow),
+  ];
+  return Object.fromEntries(entriesBelow(machine.root));
 }

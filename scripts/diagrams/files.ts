@@ -99,10 +99,11 @@ export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFil
   }
 
   const details = new Map<string, Placed>();
+  const places = new SpecPlaces();
   for (const view of VIEWS) {
     const { name, chart } = view;
     const figure = figureOfView(view, { isOverview: false });
-    const coverage = coverageOf(data, chart.machine);
+    const coverage = coverageOf(data, chart.machine, places);
     const detail = await place(figure, coverage);
     details.set(name, detail);
     files.set(

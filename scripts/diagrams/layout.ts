@@ -24,6 +24,9 @@ export interface PlacedState extends Rect, Emphasis {
   readonly state: DrawnState;
   readonly depth: number;
   readonly content: Content;
+
+  /** A taller part of the box, at its right side (overview/side-by-side.ts). */
+  readonly wing?: Rect;
 }
 
 export interface PlacedEdge extends Emphasis {

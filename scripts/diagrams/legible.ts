@@ -37,7 +37,7 @@ export function findFlaws(placed: Placed): string[] {
     }
 
     for (const inner of placed.states.filter((other) => isChild(box, other))) {
-      if (!holds(box, inner)) {
+      if (!holds(box, inner) && !(box.wing && holds({ ...box, ...box.wing }, inner))) {
         found.push(`${inner.state.path} leaves the box around it, or covers its heading`);
       }
     }

@@ -54,7 +54,7 @@ const textOf = (spans: readonly Span[]): string =>
 function spansOfLayout({ boxes, arrows, anywhere }: Layout): Span[] {
   const lines = [
     ...boxes.flatMap(({ rows = [] }) => rows),
-    ...anywhere.flatMap((marker) => marker.lines),
+    ...anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
     ...arrows.flatMap(({ label }) => label?.lines ?? []),
   ];
   return lines.flatMap(({ spans }) => spans);

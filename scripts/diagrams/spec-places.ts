@@ -16,6 +16,8 @@ import type { Place } from "../../src/web/viewer/chart-data.ts";
 export class SpecPlaces {
   readonly #declarations: (ts.VariableDeclaration | ts.FunctionDeclaration)[] = [];
 
+  readonly #byName: ReadonlyMap<string | undefined, readonly ts.Declaration[]>;
+
   /** The calls of `createMachine`. */
   readonly #machines: ts.CallExpression[] = [];
 
@@ -39,6 +41,7 @@ export class SpecPlaces {
       const setParentNodes = true;
       visit(ts.createSourceFile(file, text, ts.ScriptTarget.Latest, setParentNodes));
     }
+    this.#byName = Map.groupBy(this.#declarations, ({ name }) => name?.getText());
   }
 
   state(chart: string, path: string): Place {
@@ -55,15 +58,31 @@ export class SpecPlaces {
   transition(chart: string, path: string, keys: readonly string[], index: number): Place {
     const written = this.#at(this.#state(chart, path), keys);
     const [value] = this.#literals(written);
-    const element =
-      value !== undefined && ts.isArrayLiteralExpression(value) ? value.elements[index] : undefined;
-    return placeOf(element ?? written);
+    return placeOf(this.#elementsOf(value)[index] ?? written);
   }
 
   /** The definition of a guard in the chart's `setup`, with its comment. */
   guard(chart: string, name: string): Place {
-    const { expression: setup } = this.#machine(chart).expression as ts.PropertyAccessExpression;
-    return placeOf(this.#at(setup, ["guards", name]), { withComment: true });
+    return placeOf(this.#guard(chart, name), { withComment: true });
+  }
+
+  /** The code of a guard, and of all that it uses from spec/, without comments and spaces. */
+  codeOfGuard(chart: string, name: string): string {
+    const used = new Set([this.#guard(chart, name)]);
+    const visit = (node: ts.Node): void => {
+      const declaration = isReference(node) ? this.#declarationOf(node) : undefined;
+      if (declaration !== undefined) used.add(declaration);
+      ts.forEachChild(node, visit);
+    };
+
+    // The loop also goes through what it adds to the set.
+    for (const node of used) visit(node);
+
+    const printer = ts.createPrinter({ removeComments: true });
+    return [...used]
+      .map((node) => printer.printNode(ts.EmitHint.Unspecified, node, node.getSourceFile()))
+      .join("")
+      .replaceAll(/\s/g, "");
   }
 
   /** An action of spec/proof, where it is first defined. */
@@ -80,6 +99,22 @@ export class SpecPlaces {
 
     const table = tables.find((candidate) => this.#property(candidate, name)) ?? tables[0]!;
     return placeOf(this.#at(table, [name]));
+  }
+
+  #guard(chart: string, name: string): ts.Node {
+    const { expression: setup } = this.#machine(chart).expression as ts.PropertyAccessExpression;
+    return this.#at(setup, ["guards", name]);
+  }
+
+  /** The elements of an array, including those that are spread into it; none for other syntax. */
+  #elementsOf(node: ts.Node | undefined): ts.Node[] {
+    if (node === undefined || !ts.isArrayLiteralExpression(node)) return [];
+
+    return node.elements.flatMap((element) =>
+      ts.isSpreadElement(element)
+        ? this.#elementsOf(this.#literals(element.expression)[0])
+        : element,
+    );
   }
 
   #machine(chart: string): ts.CallExpression {
@@ -163,7 +198,7 @@ export class SpecPlaces {
 
   /** The declaration in the innermost scope around the name, or else an exported one. */
   #declarationOf(name: ts.Identifier): ts.Node | undefined {
-    const candidates = this.#declarations.filter((node) => node.name?.getText() === name.text);
+    const candidates = this.#byName.get(name.text) ?? [];
     const scopeOf = ({ parent }: ts.Node) =>
       ts.findAncestor(parent, (node) => ts.isBlock(node) || ts.isSourceFile(node));
     const scope = ts.findAncestor(name, (around) =>
@@ -177,6 +212,15 @@ export class SpecPlaces {
       (node) => ts.getCombinedModifierFlags(node) & ts.ModifierFlags.Export && !isOfProof(node),
     );
   }
+}
+
+/** Whether this is a name that stands for a variable or a function, and not for a property. */
+function isReference(node: ts.Node): node is ts.Identifier {
+  const { parent } = node;
+  const namesProperty =
+    (ts.isPropertyAccessExpression(parent) || ts.isPropertyAssignment(parent)) &&
+    parent.name === node;
+  return ts.isIdentifier(node) && !namesProperty;
 }
 
 function placeOf(node: ts.Node, { withComment = false } = {}): Place {

@@ -41,6 +41,9 @@ export interface Line {
   readonly spans: readonly Span[];
   readonly indent: number;
   readonly width: number;
+
+  /** For a row in a box: the keys of the transitions that it describes. */
+  readonly keys?: readonly string[] | undefined;
 }
 
 export const LINE_HEIGHT = 16;

@@ -13,6 +13,7 @@ import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts"
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf } from "../diagrams/coverage.ts";
+import { SpecPlaces } from "../diagrams/spec-places.ts";
 import { PICTURES, type Picture, pathOf } from "./pictures.ts";
 
 interface Artifact {
@@ -131,7 +132,8 @@ async function take(picture: Picture): Promise<boolean> {
 
 function hasStaleCoverage(): boolean {
   const data = readJsonFile(CoverageData, COVERAGE_FILE);
-  return charts.some(({ machine }) => coverageOf(data, machine).isStale);
+  const places = new SpecPlaces();
+  return charts.some(({ machine }) => coverageOf(data, machine, places).isStale);
 }
 
 /** "" if the program is not installed. */

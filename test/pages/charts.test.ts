@@ -2,7 +2,7 @@
  * The viewer of charts in a real browser at 1280 × 720: build/charts/index.html, and the page of a
  * counterexample.
  */
-import { existsSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
@@ -10,6 +10,7 @@ import { execa } from "execa";
 import { type Browser, chromium, type Locator, type Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
+import { CheckoutCopy } from "../../harness/checkout-copy.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
 import { drawnFiles, writeFiles } from "../../scripts/diagrams/files.ts";
 import { VIEWS } from "../../scripts/diagrams/views.ts";
@@ -18,6 +19,9 @@ const executablePath = (await execa("which", ["chromium"], { reject: false })).s
 writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
 const INDEX = pathToFileURL(inCheckout("build/charts/index.html")).href;
 const SCREEN = { width: 1280, height: 720 };
+const ROLES = ["election", "leader", "follower", "observer", "session"];
+const SESSION_CHART = "spec/session/session.machine.ts";
+const PEER_GUARDS = "spec/peer/setup.ts";
 const EXPORTS = { Stately: "machine.js", Mermaid: "mmd", SCXML: "scxml" };
 
 describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", () => {
@@ -78,7 +82,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("shows each view legibly from its top, whole on request, and with its exports", async () => {
     await page.goto(INDEX);
     for (const { name } of VIEWS) {
-      if (["election", "leader", "follower", "observer", "session"].includes(name)) {
+      if (ROLES.includes(name)) {
         await page.getByRole("link", { name, exact: true }).click();
       } else {
         await page.getByLabel("Other charts").selectOption(name);
@@ -102,13 +106,16 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     }
   });
 
-  test.for(["election", "leader"])("opens the %s whole and legible on a laptop", async (name) => {
+  test.for(ROLES)("opens the %s whole and legible on a laptop", async (name) => {
     await page.setViewportSize({ width: 1440, height: 800 });
     await page.goto(`${INDEX}#${name}`);
     await pane(name).waitFor();
 
     await expect.poll(async () => (await drawing()).scale).toBeGreaterThan(0.85);
-    expect((await drawing()).bottom).toBeLessThan(801);
+    const { x, y, right, bottom } = await drawing();
+    const room = (await pane(name).boundingBox())!;
+    expect(Math.min(x - room.x, y - room.y)).toBeGreaterThan(-1);
+    expect(Math.max(right - room.x - room.width, bottom - 800)).toBeLessThan(1);
   });
 
   test.for([
@@ -197,7 +204,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(`${INDEX}#follower`);
     await clickArrow("ELECTED to following");
     await details().getByText("electedSelf, isObserver, which all must fail").waitFor();
-    await page.goto(`${INDEX}#leader/leading%20QUORUM_LOST%230`);
+    await page.goto(`${INDEX}#leader/leading%20QUORUM_LOST`);
     await expect
       .poll(() => details().textContent())
       .toMatch(/Effectslearners.close, role.settleIn some statesbroadcast.close/);
@@ -288,6 +295,90 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await details().waitFor({ state: "detached" });
   });
 
+  test("each row of a marker selects its transition", async () => {
+    await page.setViewportSize({ width: 1440, height: 800 });
+    await page.goto(`${INDEX}#election`);
+    const rows = page.locator("g:has(> rect.row)");
+    await expect.poll(() => rows.count()).toBeGreaterThanOrEqual(10);
+
+    for (const row of await rows.all()) {
+      await row.click();
+      const guard = /\[(\w+)\]/.exec((await row.textContent())!)?.[1];
+      await expect.poll(() => row.getAttribute("class")).toContain("selected");
+      expect(await details().textContent()).toContain(guard ?? "Guard");
+    }
+  });
+
+  test("a search finds an event that is only ignored, and Back returns to its result", async () => {
+    await page.goto(`${INDEX}#session`);
+    await page.getByLabel("Search").fill("TOUCHED closing ignored");
+    await page.keyboard.press("Enter");
+    await details().getByRole("heading", { name: "TOUCHED" }).waitFor();
+    const result = page.url();
+
+    await button("Close the details").click();
+    await page.getByRole("link", { name: "leader", exact: true }).click();
+    await page.goBack();
+    await page.goBack();
+    expect(page.url()).toBe(result);
+  });
+
+  test("a link brings its arrow into sight, and its source shows its guard", async () => {
+    await page.setViewportSize({ width: 1000, height: 500 });
+    const arrow = "following.synchronization.awaitingUpToDate UPTODATE";
+    await page.goto(`${INDEX}#follower/${encodeURIComponent(arrow)}`);
+    await expect
+      .poll(async () => {
+        const { y, height } = (await page.locator(".selected text").first().boundingBox())!;
+        return y > 0 && y + height < 500;
+      })
+      .toBe(true);
+
+    const refusal = "following.synchronization.awaitingPlan TRUNC [leaderLacksWrites]";
+    await page.goto(`${INDEX}#follower/${encodeURIComponent(refusal)}`);
+    await details().getByRole("heading", { name: "TRUNC" }).waitFor();
+    await button(/^spec\/peer\/learner.states.ts:\d+$/).click();
+    const marked = await page.getByRole("dialog").locator("mark").allTextContents();
+    expect(marked.join("")).toContain('guard: "leaderLacksWrites"');
+  });
+
+  test("after an edit of a chart, exactly the changed transitions count as not tested", async () => {
+    const copy = new CheckoutCopy([
+      "package.json",
+      "bin",
+      "build",
+      "spec",
+      "src",
+      "scripts",
+      "harness",
+    ]);
+    const edit = (file: string, before: string, after: string) =>
+      copy.replace(file, readFileSync(inCheckout(file), "utf8").replace(before, after));
+    edit(SESSION_CHART, "closing: {", 'closing: { after: { 1: "live" },');
+    edit(
+      PEER_GUARDS,
+      "event.epoch > context.acceptedEpoch",
+      "event.epoch >= context.acceptedEpoch",
+    );
+    await execa("node", ["build/scripts/diagrams/main.js"], { cwd: copy.directory });
+
+    const notMeasured = async (view: string) => {
+      await page.goto(`${pathToFileURL(join(copy.directory, "build/charts/index.html"))}#${view}`);
+      await page.getByLabel("Colour by model-based tests").check();
+      await pane(view).waitFor();
+      return page
+        .locator(".coverage li", { hasText: "not measured" })
+        .locator("a")
+        .allTextContents();
+    };
+
+    expect(await notMeasured("session")).toEqual(["after 1 in closing"]);
+    expect(await labels(".untested")).toContain("after 1 to live");
+    expect(await notMeasured("follower")).toEqual(
+      Array(3).fill("LEADERINFO in awaitingLeaderInfo"),
+    );
+  });
+
   test("a search opens the box that hides its state", async () => {
     await page.goto(`${INDEX}#follower`);
     await button("Close following.synchronization").press("Enter");
@@ -353,7 +444,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await clickArrow("at once to leading.broadcast");
     await expect
       .poll(() => labels(".marked", pane("learner-handler")))
-      .toEqual(["at once to streaming"]);
+      .toEqual(["at once to streaming", "SERVING in learner-handler"]);
     await button("at once to awaitingAckEpoch").press("Enter");
     await expect
       .poll(() => labels(".marked", pane("follower")))

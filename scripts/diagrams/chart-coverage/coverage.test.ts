@@ -5,11 +5,14 @@ import { charts } from "../../../spec/charts.ts";
 import { readJsonFile } from "../../../src/cli/json-files.ts";
 import { STALE_COVERAGE } from "../../../src/web/viewer/chart-data.ts";
 import { drawnChart } from "../chart-model.ts";
-import { COVERAGE_FILE, CoverageData, coverageOf, fingerprintOf } from "../coverage.ts";
+import { COVERAGE_FILE, CoverageData, coverageOf, fingerprintsOf } from "../coverage.ts";
 import { place } from "../layout.ts";
+import { SpecPlaces } from "../spec-places.ts";
 import { detailSvg } from "../svg.tsx";
 import { objectionsTo } from "./objections.ts";
 import { unsentEventsOf } from "./unsent-events.ts";
+
+const places = new SpecPlaces();
 
 test.each(charts)(
   "the coverage of $machine.id is complete, or known to be stale",
@@ -18,7 +21,7 @@ test.each(charts)(
     const measured = Object.keys(data.charts[machine.id] ?? {}).sort();
     const existing = [...new ChartCoverage(machine).taken.keys()].sort();
 
-    if (!coverageOf(data, machine).isStale) expect(measured).toEqual(existing);
+    if (!coverageOf(data, machine, places).isStale) expect(measured).toEqual(existing);
   },
 );
 
@@ -30,7 +33,7 @@ const doorWith = (on: object): AnyStateMachine =>
   createMachine({ id: "door", initial: "shut", states: { shut: { on: { ...on } }, open: {} } });
 
 const DOOR_DATA: CoverageData = {
-  fingerprints: { door: fingerprintOf(doorWith({ PUSH: "open" })) },
+  fingerprints: { door: fingerprintsOf(doorWith({ PUSH: "open" }), places) },
   charts: { door: { "shut PUSH#0": ["run"] } },
   unfired: {},
 };
@@ -42,7 +45,34 @@ test.for([
   ["a new guard", { PUSH: { target: "open", guard: "isUnlocked" } }],
   ["a new effect", { PUSH: { target: "open", actions: "bell.ring" } }],
 ] as const)("%s makes the coverage stale", ([, on]) => {
-  expect(coverageOf(DOOR_DATA, doorWith(on)).isStale).toBe(true);
+  expect(coverageOf(DOOR_DATA, doorWith(on), places).isStale).toBe(true);
+});
+
+test("a new alternative inherits no coverage, and takes it from those that are tried later", () => {
+  const door = doorWith({ PUSH: [{ guard: "isUnlocked", target: "open" }, "open"] });
+  const { taken } = coverageOf(DOOR_DATA, door, places);
+
+  expect(taken("shut PUSH#0")).toBeUndefined();
+  expect(taken("shut PUSH#1")).toBeUndefined();
+});
+
+test("new code in a guard takes the coverage from exactly the transitions that it decides", () => {
+  const { machine } = charts.find((it) => it.machine.id === "peer")!;
+  const before = fingerprintsOf(machine, places);
+  const after = fingerprintsOf(machine, {
+    codeOfGuard: (chart, name) =>
+      name === "epochEqualsAccepted" ? "true" : places.codeOfGuard(chart, name),
+  });
+
+  expect(Object.keys(before).filter((key) => before[key] !== after[key])).toEqual(
+    ["following", "observing"].flatMap((role) =>
+      [1, 2].map((index) => `${role}.discovery.awaitingLeaderInfo LEADERINFO#${index}`),
+    ),
+  );
+});
+
+test("the code of a guard includes the functions of spec/ that it calls", () => {
+  expect(places.codeOfGuard("peer", "quorumHasLogged")).toContain("functionisQuorum(");
 });
 
 test("an event is unsent if it is new, or if only generated tests send it", () => {
@@ -57,12 +87,12 @@ test("an event is unsent if it is new, or if only generated tests send it", () =
 
 test("a new description does not make the coverage stale", () => {
   const described = doorWith({ PUSH: { target: "open", description: "It swings." } });
-  expect(coverageOf(DOOR_DATA, described).isStale).toBe(false);
+  expect(coverageOf(DOOR_DATA, described, places).isStale).toBe(false);
 });
 
 test("a picture says that its coverage is stale, and does not call a new transition untaken", async () => {
   const door = doorWith({ PUSH: "open", KNOCK: { actions: "bell.ring" } });
-  const placed = await place(drawnChart(door, {}), coverageOf(DOOR_DATA, door));
+  const placed = await place(drawnChart(door, {}), coverageOf(DOOR_DATA, door, places));
   const svg = detailSvg(placed, "door", { hasStaleCoverage: true });
 
   expect(svg).toContain(STALE_COVERAGE);

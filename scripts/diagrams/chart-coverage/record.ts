@@ -9,7 +9,8 @@ import { charts as specCharts } from "../../../spec/charts.ts";
 import { writeJsonFile } from "../../../src/cli/json-files.ts";
 import { formatRow } from "../../../src/cli/table.ts";
 import { COVERAGE_SOURCES } from "../../../src/web/viewer/chart-data.ts";
-import { COVERAGE_FILE, CoverageData, fingerprintOf } from "../coverage.ts";
+import { COVERAGE_FILE, CoverageData, fingerprintsOf } from "../coverage.ts";
+import { SpecPlaces } from "../spec-places.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 import { objectionsTo } from "./objections.ts";
 
@@ -49,8 +50,9 @@ export async function recordCoverage(): Promise<boolean> {
     reportProgress: say,
   });
 
+  const places = new SpecPlaces();
   const fingerprints = Object.fromEntries(
-    specCharts.map(({ machine }) => [machine.id, fingerprintOf(machine)]),
+    specCharts.map(({ machine }) => [machine.id, fingerprintsOf(machine, places)]),
   );
   const data = { fingerprints, charts, unfired: UNCOVERED_TRANSITIONS };
   writeJsonFile(CoverageData, COVERAGE_FILE, data, 1);

@@ -59,6 +59,9 @@ export interface Annotations {
   /** The boxes that the viewer closes at first, if it must not choose them by their size. */
   readonly closedAtFirst?: readonly string[];
 
+  /** The path of a tall phase that a wide screen shows to the right of the other states. */
+  readonly besideColumn?: string;
+
   /** The name of a similar view. Whatever differs from that view is marked. */
   readonly comparedWith?: string;
 }
@@ -120,6 +123,7 @@ function learner(role: "following" | "observing") {
 
     // Most of discovery is about retrying the connection. DIFF, TRUNC and SNAP matter more.
     closedAtFirst: [`${role}.discovery`],
+    besideColumn: `${role}.synchronization`,
     normalWay: [
       "looking",
       `${role}.discovery.connecting`,

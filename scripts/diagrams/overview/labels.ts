@@ -55,6 +55,12 @@ const remark = (text: string): Span => ({ style: "remark", text: text.replace("/
 /** Transitions with the same state and event are the alternatives of one choice. */
 const choiceOf = ({ key }: DrawnTransition): string => key.replace(/#\d+$/, "");
 
+/** A row in a box, and the keys of the transitions that it describes. */
+interface Row {
+  readonly spans: readonly Span[];
+  readonly keys?: readonly string[];
+}
+
 /** Writes the texts of one picture. */
 export class Labels {
   readonly #whole: DrawnChart;
@@ -100,11 +106,13 @@ export class Labels {
     const name: Span = { style: "name", text: state.title };
     if (state.children.length > 0) return this.#box(name, []);
 
-    const rows: Span[][] = [];
-    if (this.#annotations.described?.includes(state.title)) rows.push([remark(state.description)]);
+    const rows: Row[] = [];
+    if (this.#annotations.described?.includes(state.title)) {
+      rows.push({ spans: [remark(state.description)] });
+    }
 
     const onEntry = this.#actions(state.entry);
-    if (onEntry.length > 0) rows.push([note("entry"), ...onEntry]);
+    if (onEntry.length > 0) rows.push({ spans: [note("entry"), ...onEntry] });
 
     return this.#box(name, [...rows, ...this.#reactions(state)]);
   }
@@ -143,9 +151,14 @@ export class Labels {
     return contentOf(lines, LABEL_PADDING, lines.length * ROW_HEIGHT + 2);
   }
 
-  #box(heading: Span, rows: readonly Span[][]): Content {
+  #box(heading: Span, rows: readonly Row[]): Content {
     // A description is a paragraph, while an indentation tells one reaction from the next.
-    const lines = rows.flatMap((row) => wrap(row, this.#widths.row, row.length > 1 ? INDENT : 0));
+    const lines = rows.flatMap(({ spans, keys }) =>
+      wrap(spans, this.#widths.row, spans.length > 1 ? INDENT : 0).map((line) => ({
+        ...line,
+        keys,
+      })),
+    );
     return contentOf(
       [...wrap([heading], Number.POSITIVE_INFINITY), ...lines],
       NAME_PADDING,
@@ -154,14 +167,14 @@ export class Labels {
   }
 
   /** The rows for what events do in a state. Those with a remark come in the remarks' order. */
-  #reactions(state: DrawnState): Span[][] {
+  #reactions(state: DrawnState): Row[] {
     const { remarks = {}, asRows = [] } = this.#annotations;
     const keys = [...new Set([...Object.keys(remarks), ...asRows])];
     return [...keys.flatMap((key) => this.#row(state, key)), ...this.#checkedGuards(state)];
   }
 
   /** The row for a key of the annotations; none if the key is about an arrow or another state. */
-  #row({ path, title, internal, hot, ignored }: DrawnState, key: string): Span[][] {
+  #row({ path, title, internal, hot, ignored }: DrawnState, key: string): Row[] {
     const words = this.#annotations.remarks?.[key] ?? "";
     const hasKey = (transition: DrawnTransition): boolean => remarkKeyOf(transition) === key;
 
@@ -170,30 +183,35 @@ export class Labels {
     if (leaving !== undefined) {
       const to = leaving.target ?? "";
       const arrow = { from: path, to, transitions: [leaving], way: undefined, isShort: true };
-      return [[this.#event(leaving), ...this.#afterEvent(arrow, leaving)]];
+      const spans = [this.#event(leaving), ...this.#afterEvent(arrow, leaving)];
+      return [{ spans, keys: [leaving.key] }];
     }
 
     const staying = [...internal, ...hot].find(hasKey);
     if (staying !== undefined) {
-      return [
-        [this.#event(staying), ...guardSpans(staying.guard, staying.guardOrder), remark(words)],
-      ];
+      const guard = guardSpans(staying.guard, staying.guardOrder);
+      return [{ spans: [this.#event(staying), ...guard, remark(words)], keys: [staying.key] }];
     }
 
     const event = ignored.find((name) => key === `${title} ${name}`);
     if (event === undefined) return [];
 
     const source = this.#all.find(({ trigger }) => trigger === event)?.source;
-    return [[{ style: "event", text: event, source }, remark(words)]];
+    const spans: Span[] = [{ style: "event", text: event, source }, remark(words)];
+    return [{ spans, keys: [`${path} ${event}#0`] }];
   }
 
   /** A row for each guard that the state's hot handlers check, with the events of the handlers. */
-  #checkedGuards({ hot }: DrawnState): Span[][] {
+  #checkedGuards({ hot }: DrawnState): Row[] {
     const guards = new Set(hot.flatMap(({ checks }) => checks ?? []));
     return [...guards].map((guard) => {
-      const events = hot.filter(({ checks }) => checks === guard).map((it) => this.#event(it));
+      const checking = hot.filter(({ checks }) => checks === guard);
+      const events = checking.map((it) => this.#event(it));
       const words = this.#annotations.checkedGuards?.[guard];
-      return [...withCommas(events), ...guardSpans(guard), ...(words ? [remark(words)] : [])];
+      return {
+        spans: [...withCommas(events), ...guardSpans(guard), ...(words ? [remark(words)] : [])],
+        keys: checking.map(({ key }) => key),
+      };
     });
   }
 

@@ -11,7 +11,7 @@
  * 2. arrows.ts turns the edges into arrows, and labels.ts writes the text of arrows and boxes. Both
  *    follow the handwritten annotations.ts.
  * 3. arrangement.ts gives everything its place. The result is a *layout*, of the type `Placed`.
- * 4. differences.ts adds to the layout, and so does caption.ts for a picture in a file.
+ * 4. side-by-side.ts and differences.ts change the layout, and so does caption.ts for a file.
  * 5. ../chart-data.ts turns it into the data from which the viewer and svg.tsx draw.
  */
 import type { DrawnChart } from "../chart-model.ts";
@@ -23,6 +23,7 @@ import { figureOfView, VIEWS, type View } from "../views.ts";
 import { ANNOTATIONS, type Annotations } from "./annotations.ts";
 import { type Arrangement, arrange } from "./arrangement.ts";
 import { withDifferences } from "./differences.ts";
+import { withPhaseBesideColumn } from "./side-by-side.ts";
 
 /** In px. */
 const PAGE_WIDTH = 1100;
@@ -46,6 +47,11 @@ const NARROW: readonly Arrangement[] = [110, 150, 200].map((label) => ({
 const FLAT: readonly Arrangement[] = [
   { direction: "DOWN", widths: { row: 600, normalLabel: 520, label: 300 } },
   ...DOWN_ONLY,
+];
+
+/** For a chart of which one phase stands beside the others. */
+const TWO_COLUMNS: readonly Arrangement[] = [
+  { direction: "DOWN", widths: { row: 230, normalLabel: 250, label: 150 } },
 ];
 
 /**
@@ -75,7 +81,13 @@ export async function layoutsOf(view: View): Promise<Placed[]> {
   for (const closed of combinations) {
     layouts.push(closed.length === 0 ? overview : await place(closed, whenClosed));
     if (needsNarrow) layouts.push(await place(closed, NARROW));
-    if (annotations.opensWhole) layouts.push(await place(closed, FLAT));
+
+    const { besideColumn } = annotations;
+    if (besideColumn !== undefined && !closed.includes(besideColumn)) {
+      layouts.push(withPhaseBesideColumn(await place(closed, TWO_COLUMNS), besideColumn));
+    } else if (annotations.opensWhole) {
+      layouts.push(await place(closed, FLAT));
+    }
   }
 
   // The two views have the same boxes, so their layouts are in the same order.

@@ -107,7 +107,7 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
 
       const rows = wordsOf([
         ...(isHidden(from) ? [] : (boxOf(from)?.rows ?? [])),
-        ...layout.anywhere.flatMap(({ lines }) => lines),
+        ...layout.anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
       ]);
 
       const staysUnseen = elsewhere.some(
@@ -128,7 +128,7 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
   // A transition to another state that has no arrow has a row, which says as much as a label.
   const rowWords = wordsOf([
     ...layout.boxes.flatMap(({ rows = [] }) => rows),
-    ...layout.anywhere.flatMap(({ lines }) => lines),
+    ...layout.anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
   ]);
   for (const transition of chart.transitions) {
     const { key, from, to = from, guard, effects } = transition;
@@ -204,7 +204,7 @@ const withNormalWay = chartData.views.filter(
 );
 
 test.for(withNormalWay)(
-  "the normal way of $name is one straight line, and failures are short",
+  "the normal way of $name is one straight line in each column, and failures are short",
   (view) => {
     const numbersIn = ({ line }: Arrow) => (line.match(/[\d.]+/g) ?? []).map(Number);
     const xsOf = (arrow: Arrow) => numbersIn(arrow).filter((_, index) => index % 2 === 0);
@@ -213,7 +213,15 @@ test.for(withNormalWay)(
     for (const { boxes, arrows } of view.layouts) {
       const normal = arrows.filter(({ way }) => way === "normal");
       expect(normal).toHaveLength(boxes.filter(({ way }) => way === "normal").length - 1);
-      expect(spread(normal.flatMap(xsOf))).toBeLessThan(1.5);
+
+      // Two arrows lead to the second column and back.
+      const hasTwoColumns = boxes.some(({ wing }) => wing !== undefined);
+      const straight = normal.map(xsOf).filter((xs) => spread(xs) < 1.5);
+      expect(normal.length - straight.length).toBe(hasTwoColumns ? 2 : 0);
+
+      const xs = straight.flat().sort((a, b) => a - b);
+      const columns = xs.filter((x, at) => at === 0 || x - xs[at - 1]! >= 1.5);
+      expect(columns).toHaveLength(hasTwoColumns ? 2 : 1);
 
       for (const arrow of arrows.filter(({ way }) => way === "givingUp")) {
         expect(numbersIn(arrow)).toHaveLength(4);
@@ -249,7 +257,7 @@ test.for(
   const [{ boxes, arrows, anywhere }] = viewNamed(name).layouts as [Layout];
   const words = wordsOf([
     ...boxes.flatMap(({ rows = [] }) => rows),
-    ...anywhere.flatMap(({ lines }) => lines),
+    ...anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
     ...arrows.flatMap(({ label }) => label?.lines ?? []),
   ]);
 

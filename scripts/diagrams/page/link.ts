@@ -3,7 +3,7 @@
  * selection can be shared as a link. Examples: `follower` (a view), `follower/following.broadcast`
  * (a state in it), `side-by-side/1/streaming` (a state in the second of several panes).
  */
-import type { Chart, ChartData, View } from "../../../src/web/viewer/chart-data.ts";
+import type { Chart, ChartData, Transition, View } from "../../../src/web/viewer/chart-data.ts";
 import type { Subject } from "../../../src/web/viewer/pane.tsx";
 import type { Selection } from "../../../src/web/viewer/viewer.tsx";
 
@@ -39,7 +39,7 @@ export function linkOf({ name, selection }: Shown): string {
   if (selection === null) return `#${name}`;
 
   const { pane, subject } = selection;
-  const ids = "state" in subject ? [subject.state] : subject.transitions.map(({ key }) => key);
+  const ids = "state" in subject ? [subject.state] : subject.transitions.map(idOf);
   const subjectText = ids.map(encodeURIComponent).join(",");
   return name === SIDE_BY_SIDE ? `#${name}/${pane}/${subjectText}` : `#${name}/${subjectText}`;
 }
@@ -58,14 +58,17 @@ export function parseLink(chartData: ChartData, link: string): Shown {
   return { name, selection: subject ? { pane, subject } : null };
 }
 
-/** Parses the path of a state, or the keys of transitions separated by commas. */
+/** Parses the path of a state, or the ids of transitions separated by commas. */
 function parseSubject(chart: Chart, text: string): Subject | null {
   if (chart.states.some(({ path }) => path === text)) return { state: text };
 
   const transitions = text
     .split(",")
-    .flatMap((encodedKey) =>
-      chart.transitions.filter(({ key }) => encodeURIComponent(key) === encodedKey),
-    );
+    .flatMap((id) => chart.transitions.filter((it) => encodeURIComponent(idOf(it)) === id));
   return transitions.length === 0 ? null : { transitions };
+}
+
+/** "path EVENT [guard]". Unlike its key, it does not pass to a new alternative in its place. */
+function idOf({ key, guard }: Transition): string {
+  return key.replace(/#\d+$/, guard === undefined ? "" : ` [${guard}]`);
 }

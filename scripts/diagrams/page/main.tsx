@@ -20,6 +20,9 @@ import { Toolbar } from "./toolbar.tsx";
 /** The charts that have a tab, in the order in which a newcomer should read them. */
 const TABS = ["election", "leader", "follower", "observer", "session"];
 
+/** The state of an entry in the browser's history that the next selection may replace. */
+const REPLACEABLE = "selection";
+
 function Charts({ chartData }: { readonly chartData: ChartData }) {
   const others = chartData.views.filter(({ name }) => !TABS.includes(name));
   const [showsCoverage, setShowsCoverage] = useState(false);
@@ -48,11 +51,13 @@ function Charts({ chartData }: { readonly chartData: ChartData }) {
       selection: next,
     };
 
-    // The browser's back button returns to the last view, not to each selection in it.
-    if (shown.name === name) {
-      history.replaceState(null, "", linkOf(shown));
-    } else {
-      history.pushState(null, "", linkOf(shown));
+    // The browser's back button returns to each view and to the target of each link, such as a
+    // search result, but not to each selection that has followed.
+    const isInSameView = shown.name === name;
+    if (isInSameView && history.state === REPLACEABLE) {
+      history.replaceState(REPLACEABLE, "", linkOf(shown));
+    } else if (linkOf(shown) !== location.hash) {
+      history.pushState(isInSameView ? REPLACEABLE : null, "", linkOf(shown));
     }
     show(shown);
   };

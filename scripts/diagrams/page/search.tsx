@@ -73,16 +73,15 @@ function* candidatesIn({ states, transitions }: Chart): Generator<Candidate> {
     };
   }
 
-  for (const transition of transitions) {
-    if (isIgnored(transition)) continue;
-
+  for (const transition of transitions.toSorted((a, b) => +isIgnored(a) - +isIgnored(b))) {
     const { from, to, guard, event, description, handler, checks, effects = [] } = transition;
     const guardText = guard ? ` [${guard}]` : "";
     const targetText = to ? ` → ${nameOf(to)}` : "";
+    const ignoredText = isIgnored(transition) ? " (ignored)" : "";
     yield {
       subject: { transitions: [transition] },
       name: event,
-      where: `${nameOf(from) || "any state"}${guardText}${targetText}`,
+      where: `${nameOf(from) || "any state"}${guardText}${targetText}${ignoredText}`,
       otherTexts: [description, handler, checks, ...effects],
     };
   }

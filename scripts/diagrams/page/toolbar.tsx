@@ -4,7 +4,9 @@
  */
 import {
   type ChartData,
+  isTested,
   isWithin,
+  NOT_MEASURED,
   nameOf,
   type Transition,
   type View,
@@ -66,7 +68,7 @@ function Coverage({ chartData, views }: Pick<ToolbarProps, "chartData" | "views"
   const all = views.flatMap((view) =>
     transitionsOf(chartData, view).map((transition) => ({ view, transition })),
   );
-  const untaken = all.filter(({ transition }) => transition.whyNoModelBasedTest !== undefined);
+  const untaken = all.filter(({ transition }) => !isTested(transition));
 
   return (
     <details class="coverage">
@@ -79,7 +81,7 @@ function Coverage({ chartData, views }: Pick<ToolbarProps, "chartData" | "views"
       <ul>
         {untaken.length === 0 && <li>No transition is left out.</li>}
         {untaken.map(({ view, transition }) => {
-          const { key, from, event, whyNoModelBasedTest } = transition;
+          const { key, from, event, whyNoModelBasedTest = NOT_MEASURED } = transition;
           const selection = { pane: 0, subject: { transitions: [transition] } };
           return (
             <li key={`${view.name} ${key}`}>

@@ -84,7 +84,7 @@ export interface Transition {
   readonly implements?: readonly string[];
   readonly description?: string;
   readonly place: Place;
-  /** The checks that have taken it; missing if that was not measured. */
+  /** The checks that have taken it; missing if it is newer than the last measurement. */
   readonly takenBy?: readonly CoverageSource[];
   /** Why no check takes it. */
   readonly untaken?: string;
@@ -121,6 +121,14 @@ export const SOURCE_WORDS: Readonly<Record<CoverageSource, string>> = {
   model: "the model checker",
   walk: "random walks",
 };
+
+/** What pages say of a transition without `takenBy`. */
+export const NOT_MEASURED = "not measured: it is new or has changed (npm run refresh -- coverage)";
+
+/** Whether a model-based test was seen to take this very transition. */
+export function isTested({ takenBy = [] }: Transition): boolean {
+  return takenBy.includes("path");
+}
 
 /** What pages say of the coverage of a chart that has changed since it was measured. */
 export const STALE_COVERAGE = "stale: this chart changed after the last measurement";
@@ -166,8 +174,7 @@ export interface Layout {
   readonly arrows: readonly Arrow[];
   /** The dots that point to initial states. */
   readonly dots: readonly Area[];
-  /** The markers of what applies in any state of a box. The first line of each is its heading. */
-  readonly anywhere: readonly Text[];
+  readonly anywhere: readonly Marker[];
   /** The text above the drawing. */
   readonly caption?: Text;
 }
@@ -191,6 +198,8 @@ export interface Box extends Emphasis {
    */
   readonly shape: "leaf" | "final" | "open" | "parallel" | "closed";
   readonly area: Area;
+  /** A taller part of an open box. It adjoins the right side of `area`, and has the same bottom. */
+  readonly wing?: Area;
   readonly nameWidth: number;
   /** Lines of text below its name. */
   readonly rows?: readonly TextLine[];
@@ -205,6 +214,17 @@ export interface Arrow extends Emphasis {
   readonly label?: Text;
   /** Whether the arrow ends beside its state, at a label that names the targets. */
   readonly isShort?: true;
+}
+
+/** The marker of what applies in any state of a box. */
+export interface Marker {
+  readonly area: Area;
+  readonly heading: TextLine;
+  /** `transitions` are indexes in the chart's transitions. */
+  readonly rows: readonly {
+    readonly transitions: readonly number[];
+    readonly lines: readonly TextLine[];
+  }[];
 }
 
 /** Lines of text, and where they stand. */

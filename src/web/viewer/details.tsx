@@ -11,6 +11,7 @@ import {
   isIgnored,
   isWithin,
   lineage,
+  NOT_MEASURED,
   nameOf,
   SOURCE_WORDS,
   STALE_COVERAGE,
@@ -261,9 +262,8 @@ function originOf(chart: Chart, path: string): string | undefined {
 
 /** The checks that have taken at least one of the transitions, or the reason why none has. */
 function checksOf({ hasStaleCoverage }: Chart, transitions: readonly Transition[]): string {
-  if (transitions.every(({ takenBy }) => takenBy === undefined)) {
-    return transitions.length > 0 && hasStaleCoverage ? "not measured yet" : "";
-  }
+  if (transitions.length === 0) return "";
+  if (transitions.every(({ takenBy }) => takenBy === undefined)) return NOT_MEASURED;
 
   const checks = COVERAGE_SOURCES.filter((check) =>
     transitions.some(({ takenBy }) => takenBy?.includes(check)),

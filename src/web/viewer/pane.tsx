@@ -8,9 +8,9 @@ import { zoom, zoomIdentity, zoomTransform } from "d3-zoom";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import {
   type Area,
-  type Arrow,
   type Box,
   type Chart,
+  isTested,
   isWithin,
   type Layout,
   type Transition,
@@ -32,7 +32,7 @@ import {
   scaleToRead,
 } from "./layout-choice.ts";
 import { NotationButton } from "./notation.tsx";
-import { isOpen, Picture } from "./picture.tsx";
+import { isOpen, Picture, rowsIn } from "./picture.tsx";
 
 /** What the reader can select: a state, or the transitions of an arrow. */
 export type Subject = { readonly state: string } | { readonly transitions: readonly Transition[] };
@@ -124,9 +124,15 @@ export function Pane({
     }
   });
 
+  // The panel of details takes room from the pane, but a click must not rearrange the chart.
+  const roomWithoutPanel = useRef(room);
+  if (selected === null || room.width > roomWithoutPanel.current.width) {
+    roomWithoutPanel.current = room;
+  }
+
   const chooseLayout = (): Layout => {
     if (showsAll) return openLayout(view, room.width);
-    if (!isCramped) return layoutForScreen(view, closed, room);
+    if (!isCramped) return layoutForScreen(view, closed, roomWithoutPanel.current);
 
     // If the wheel scrolls the chart and not the page, the chart may be longer than its pane.
     const roomForLayout = scrolls ? room : { ...room, height: Number.POSITIVE_INFINITY };
@@ -165,20 +171,20 @@ export function Pane({
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
 
-  // Keep the most interesting state in sight.
-  const followed = boxOf(
-    selectedStates[0] ??
-      selectedTransitions[0]?.from ??
-      marked[0]?.from ??
-      walked[0] ??
-      active[0] ??
-      "",
-  );
+  // The labels of arrows and the rows of markers, by the transitions that they stand for.
+  const drawn = useMemo(() => areasOfTransitions(chart, layout), [chart, layout]);
+
+  // Keep the most interesting arrow or state in sight.
+  const [followedTransition] = selectedStates.length > 0 ? [] : [...selectedTransitions, ...marked];
+  const followedState =
+    selectedStates[0] ?? followedTransition?.from ?? walked[0] ?? active[0] ?? "";
+  const followed =
+    (followedTransition && drawn.get(followedTransition)) ?? boxOf(followedState)?.area;
   useLayoutEffect(() => {
     if (followed === undefined) return;
 
-    reveal(followed.area);
-    if (showsAll) scrollIntoFrame(svg.current!, followed.area);
+    reveal(followed);
+    if (showsAll) scrollIntoFrame(svg.current!, followed);
   }, [followed, room]);
 
   useLayoutEffect(() => {
@@ -186,11 +192,13 @@ export function Pane({
     if (opened !== undefined) revealWhole(opened.area);
   }, [manual]);
 
-  const drawn = new Set(
-    layout.arrows.flatMap(({ transitions }) =>
-      transitions.map((index) => chart.transitions[index]),
-    ),
-  );
+  // A click must not move what it is aimed at.
+  const revealingForKeyboard =
+    (area: Area) =>
+    ({ currentTarget }: FocusEvent): void => {
+      if ((currentTarget as Element).matches(":focus-visible")) reveal(area);
+    };
+
   const statesByClass = {
     active,
     walked,
@@ -216,25 +224,25 @@ export function Pane({
     return {
       ...buttonAttributes(box.path, () => choose({ state: box.path }), onSpace),
       class: classes.join(" "),
-      onFocus: () => reveal(box.area),
+      onFocus: revealingForKeyboard(box.area),
       "aria-current": classes.includes("active") || classes.includes("walked"),
     };
   };
 
-  const arrowAttributes = (arrow: Arrow) => {
-    const transitions = arrow.transitions.map((index) => chart.transitions[index] as Transition);
+  const transitionAttributes = (indexes: readonly number[], area: Area) => {
+    const transitions = indexes.map((index) => chart.transitions[index] as Transition);
     const classes = Object.entries({ selected: selectedTransitions, marked })
       .filter(([, members]) => transitions.some((transition) => members.includes(transition)))
       .map(([name]) => name);
     if (showsCoverage) classes.push(coverageClass(transitions));
 
     const events = [...new Set(transitions.map(({ event }) => event))].join(", ");
+    const { from, to } = transitions[0]!;
+    const label = to === undefined ? `${events} in ${from || chart.id}` : `${events} to ${to}`;
 
     return {
-      ...buttonAttributes(`${events} to ${transitions[0]?.to}`, () => choose({ transitions })),
-      onFocus: ({ currentTarget }: FocusEvent) => {
-        if ((currentTarget as Element).matches(":focus-visible")) reveal(arrow.label!.area);
-      },
+      ...buttonAttributes(label, () => choose({ transitions })),
+      onFocus: revealingForKeyboard(area),
       class: classes.join(" "),
     };
   };
@@ -254,7 +262,10 @@ export function Pane({
         }}
       >
         <g transform={String(transform)}>
-          <Picture layout={layout} controls={{ box: boxAttributes, arrow: arrowAttributes }} />
+          <Picture
+            layout={layout}
+            controls={{ box: boxAttributes, transitions: transitionAttributes }}
+          />
           {layout.boxes.filter(canToggle).map((box) => (
             <g
               key={box.path}
@@ -287,11 +298,22 @@ export function Pane({
   );
 }
 
+function areasOfTransitions(chart: Chart, { arrows, anywhere }: Layout): Map<Transition, Area> {
+  const labels = arrows.flatMap(({ transitions, label }) =>
+    label === undefined ? [] : { transitions, area: label.area },
+  );
+  return new Map(
+    [...labels, ...anywhere.flatMap(rowsIn)].flatMap(({ transitions, area }) =>
+      transitions.map((index) => [chart.transitions[index]!, area] as const),
+    ),
+  );
+}
+
 /** The CSS class that says how many of these transitions the model-based tests take. */
 function coverageClass(transitions: readonly Transition[]): string {
   if (transitions.length === 0) return "";
 
-  const taken = transitions.filter(({ whyNoModelBasedTest }) => whyNoModelBasedTest === undefined);
+  const taken = transitions.filter(isTested);
   if (taken.length === transitions.length) return "tested";
   return taken.length === 0 ? "untested" : "partlyTested";
 }
@@ -370,12 +392,15 @@ function useZoom(
   const panBy = (x: number, y: number): void =>
     zoomer.translateBy(surface(), x / transform.k, y / transform.k);
 
-  /** Brings an area that is out of sight to the middle. */
+  /** Brings an area to the middle unless all of it is in sight, or as much as can be. */
   const reveal = ([left, top, width, height]: Area): void => {
     const current = zoomTransform(svg.current!);
     const shift = (start: number, length: number, paneLength: number): number => {
-      const isInSight = start + length * current.k > 0 && start < paneLength;
-      return isInSight ? 0 : (paneLength / 2 - start) / current.k;
+      const end = start + length * current.k;
+      if (end - start > paneLength) return end > 0 && start < paneLength ? 0 : -start / current.k;
+
+      const isInSight = start >= 0 && end <= paneLength;
+      return isInSight ? 0 : (paneLength - start - end) / 2 / current.k;
     };
 
     zoomer.translateBy(

@@ -9,6 +9,7 @@ import {
   type Box,
   type Emphasis,
   type Layout,
+  type Marker,
   nameOf,
   type TextLine,
 } from "./chart-data.ts";
@@ -69,9 +70,11 @@ ${OUTLINED}{${paint("stroke", "#4a6178", "#93a5b8")};stroke-width:1.2}
 
 /** What the viewer adds to the drawing. */
 export interface Controls {
-  /** Attributes of a state's or an arrow's group. */
+  /** Attributes of the group of a state, and of a group that stands for transitions. */
   box(box: Box): { readonly class: string };
-  arrow(arrow: Arrow): object;
+
+  /** `area` is that of the arrow's label, or of a row in a marker. */
+  transitions(indexes: readonly number[], area: Area): object;
 }
 
 /** The content of an SVG element of the class "overview". */
@@ -98,7 +101,10 @@ export function Picture({
 
   // The background of an area depends on the number of open boxes around it.
   const shadeAt = ([x, y]: Area): string =>
-    shadeOf(openBoxes.filter(({ area }) => contains(area, x, y)).length);
+    shadeOf(
+      openBoxes.filter(({ area, wing = area }) => contains(area, x, y) || contains(wing, x, y))
+        .length,
+    );
 
   return (
     <>
@@ -107,14 +113,14 @@ export function Picture({
       {caption && drawLeftAligned(caption.lines, caption.area[0], caption.area[1])}
       {openBoxes.map((box) => (
         <g key={box.path} class={controls?.box(box).class}>
-          {rect(box.area, `box ${shadeAt(box.area)}${isRegion(box) ? " region" : ""}`, 8)}
+          {drawFrame(box, `box ${shadeAt(box.area)}${isRegion(box) ? " region" : ""}`)}
         </g>
       ))}
       {arrows.map((arrow) => (
         <g
           key={arrow.line}
           data-transitions={keysOf?.(arrow).join() || undefined}
-          {...(arrow.label && controls?.arrow(arrow))}
+          {...(arrow.label && controls?.transitions(arrow.transitions, arrow.label.area))}
         >
           {controls && <path class="grip" d={arrow.line} />}
           {drawArrow(arrow, arrow.label && shadeAt(arrow.label.area))}
@@ -123,10 +129,7 @@ export function Picture({
       {dots.map(([x, y, size]) => (
         <circle class="dot" cx={x + size / 2} cy={y + size / 2} r={size / 2} />
       ))}
-      {anywhere.map(({ area, lines: [heading, ...rows] }) => [
-        rect(area, "anywhere", 10),
-        drawContent(area, heading as TextLine, rows),
-      ])}
+      {anywhere.map((marker) => drawMarker(marker, controls))}
       {boxes.map((box) => (
         <g key={box.path} data-state={box.path} {...controls?.box(box)}>
           {drawState(box, { shade: shadeAt(box.area), isRegion: isRegion(box) })}
@@ -149,6 +152,47 @@ function contains([left, top, width, height]: Area, x: number, y: number): boole
 function shadeOf(depth: number): string {
   if (depth === 0) return "paper";
   return depth % 2 === 1 ? "odd" : "even";
+}
+
+function drawFrame({ area, wing }: Box, style: string): ComponentChild {
+  if (wing === undefined) return rect(area, style, 8);
+
+  const [left, top, , height] = area;
+  const [x, y, width] = wing;
+  return <path class={style} d={`M${left} ${top}H${x}V${y}h${width}V${top + height}H${left}z`} />;
+}
+
+/** The rows of a marker, each with the area of its lines. */
+export function rowsIn({ area: [x, y, width], rows }: Marker) {
+  let top = y + NAME_TOP + ROW_HEIGHT + 1;
+  return rows.map((row) => {
+    const area: Area = [x + 2, top, width - 4, row.lines.length * ROW_HEIGHT];
+    top += area[3];
+    return { ...row, area };
+  });
+}
+
+function drawMarker(marker: Marker, controls: Controls | undefined): ComponentChild {
+  const { area, heading, rows } = marker;
+  const left = area[0] + NAME_PADDING;
+
+  return [
+    rect(area, "anywhere", 10),
+    rows.length === 0
+      ? drawCentred([heading], area)
+      : drawLeftAligned([heading], left, area[1] + NAME_TOP),
+    rowsIn(marker).map((row) => {
+      const text = drawLeftAligned(row.lines, left, row.area[1]);
+      if (controls === undefined) return text;
+
+      return (
+        <g {...controls.transitions(row.transitions, row.area)}>
+          {rect(row.area, "row", 4)}
+          {text}
+        </g>
+      );
+    }),
+  ];
 }
 
 /**
