@@ -10,7 +10,8 @@ import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { stretched } from "../../harness/processes/patient-clock.ts";
 import { builtPage, LAB } from "../../scripts/web/build.ts";
-import { LabEnsemble } from "../../src/web/lab/lab-ensemble.ts";
+import { allCables, LabEnsemble, WRITER } from "../../src/web/lab/lab-ensemble.ts";
+import { linkOf } from "../../src/web/lab/scenario-text.ts";
 import { SCENES } from "../../src/web/lab/scenes.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
@@ -118,6 +119,48 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
       await page.getByText(say).waitFor();
     }
     expect(errors).toEqual([]);
+  });
+
+  test("a failed copy is not called a success, and starting again drops scene and link", async () => {
+    await page.evaluate(() => {
+      navigator.clipboard.writeText = () => Promise.reject(new Error("denied"));
+    });
+    await page.getByRole("button", { name: "Share" }).click();
+    await page.getByText("Copy the link from the address bar").waitFor();
+    expect(page.url()).toContain("#");
+
+    await page.getByRole("button", { name: "Start again" }).click();
+    await page.getByRole("region", { name: "Scene" }).waitFor({ state: "detached" });
+    expect(await page.getByRole("combobox", { name: "Scene" }).inputValue()).toBe("none");
+    expect(page.url()).not.toContain("#");
+  });
+
+  test("a link works in a tab that shows the lab, and a damaged one says so", async () => {
+    const address = page.url();
+    await page.goto(address + linkOf({ seed: 1, servers: 3, actions: [] }));
+    await page.getByText("3 servers run in this page").waitFor();
+
+    await page.goto(`${address}#3%20serv`);
+    await page.getByText("The link is damaged").waitFor();
+  });
+
+  test("a cut cable delivers nothing, and a client is connected to one server at most", async () => {
+    const ensemble = new LabEnsemble({ seed: SEED, servers: 3 });
+    ensemble.act({ do: "writer", isOn: true });
+    await ensemble.run(UNTIL_MS);
+
+    const [first] = ensemble.hostsServing(WRITER);
+    const { id } = ensemble.servers.find(({ name }) => name === first)!;
+    for (const action of allCables(ensemble, id, "cut")) ensemble.act(action as never);
+    await ensemble.run(10 * UNTIL_MS);
+
+    const across = ensemble.messages.filter(
+      ({ protocol, from, to, arrivesMs }) =>
+        protocol !== "client" && arrivesMs > UNTIL_MS && [from, to].includes(first!),
+    );
+    expect(new Set(across.map(({ isLost }) => isLost))).toEqual(new Set([true]));
+    expect(ensemble.hostsServing(WRITER)).toEqual([expect.not.stringMatching(first!)]);
+    ensemble.stop();
   });
 
   test("the servers have the same traces as in Node.js", async () => {

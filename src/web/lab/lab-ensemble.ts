@@ -125,6 +125,7 @@ export class LabEnsemble extends SimEnsemble {
         this.server(action.server).crash({ losesPower: false });
         this.paused.delete(action.server);
         this.chartHistory.ended(action.server, this.clock.nowMs);
+        this.#markLost(this.messages);
         return;
 
       case "start":
@@ -154,6 +155,7 @@ export class LabEnsemble extends SimEnsemble {
         this.network.cut(one, other);
         this.network.cut(other, one);
         this.cutCables.add(cableOf(action.between));
+        this.#markLost(this.messages);
         return;
       }
 
@@ -208,6 +210,17 @@ export class LabEnsemble extends SimEnsemble {
     return [...uncommitted, ...others].sort((a, b) => a - b);
   }
 
+  /** The hosts of the servers on which this client has a connection. */
+  hostsServing(client: string): string[] {
+    return this.servers
+      .filter(({ server, peers }) =>
+        [...(server?.view.connections() ?? [])].some(
+          ({ remote }) => peers.get(remote.port) === client,
+        ),
+      )
+      .map(({ name }) => name);
+  }
+
   /** Ends all servers. The ensemble cannot be used afterwards. */
   stop(): void {
     this.#unregisterRuntime();
@@ -228,10 +241,23 @@ export class LabEnsemble extends SimEnsemble {
     if (this.#txns.length > MAX_TXNS) this.#txns.shift();
   }
 
+  /** Marks those of the messages that are under way and cannot arrive. */
+  #markLost(messages: readonly Message[]): void {
+    const serverOn = (host: string) => this.servers.find(({ name }) => name === host);
+
+    for (const message of messages.filter(({ arrivesMs }) => arrivesMs > this.clock.nowMs)) {
+      const from = serverOn(message.from);
+      const to = serverOn(message.to);
+      const isCut = from && to && this.cutCables.has(cableOf([from.id, to.id]));
+      if (isCut || to?.running === false) message.isLost = true;
+    }
+  }
+
   #recordMessage(message: Message | null): void {
     if (message === null) return;
 
     this.messages.push(message);
+    this.#markLost([message]);
     if (this.messages.length <= MAX_MESSAGES) return;
 
     // At least half are dropped, so that this is rarely needed.

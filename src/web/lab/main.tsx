@@ -6,7 +6,7 @@
  */
 
 import { render } from "preact";
-import { useEffect, useReducer, useRef, useState } from "preact/hooks";
+import { useEffect, useMemo, useReducer, useRef, useState } from "preact/hooks";
 import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
@@ -35,8 +35,8 @@ const MAX_PACE_FOR_NAMES = 0.06;
 /** The simulated time that the sequence diagram shows. */
 const LANES_WINDOW_MS = 160;
 
-/** How long the button for sharing confirms that the link was copied. */
-const COPIED_NOTICE_MS = 2000;
+/** How long the button for sharing says what has become of the link. */
+const SHARED_NOTICE_MS = 4000;
 
 function Lab({ chartData }: { readonly chartData: ChartData }) {
   const [session, setSession] = useState(
@@ -45,7 +45,7 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
   const [scene, setScene] = useState<Scene | null>(null);
   const [selected, select] = useState(1);
   const [view, setView] = useState<"server" | "messages">("server");
-  const [copied, setCopied] = useState(false);
+  const [sharedNotice, setSharedNotice] = useState<string | null>(null);
   const [, redraw] = useReducer((count: number) => count + 1, 0);
 
   // The animation loop is started once, and must always see the latest session.
@@ -70,18 +70,42 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
   const leader = ensemble.leader();
   const hosts = ensemble.servers.map(({ name }) => name);
 
-  const replaceSession = (next: LabSession): void => {
-    session.stop();
-    next.pace = session.pace;
+  const replaceSession = (next: LabSession, nextScene: Scene | null = null): void => {
+    latestSession.current.stop();
+    next.pace = latestSession.current.pace;
     setSession(next);
+    setScene(nextScene);
     select(1);
   };
 
+  /** Begins a run that the link in the address, if there is one, does not describe. */
+  const startAnew = (nextScene: Scene | null): void => {
+    history.replaceState(null, "", location.pathname + location.search);
+    const scenario = nextScene ? { seed: 1, servers: nextScene.servers, actions: [] } : undefined;
+    replaceSession(new LabSession(scenario), nextScene);
+  };
+
+  // A link that differs only after the "#" does not load the page again.
+  useEffect(() => {
+    const follow = (): void =>
+      replaceSession(new LabSession(scenarioOf(location.hash) ?? undefined));
+    addEventListener("hashchange", follow);
+    return () => removeEventListener("hashchange", follow);
+  }, []);
+  const hasBrokenLink = useMemo(
+    () => location.hash !== "" && scenarioOf(location.hash) === null,
+    [location.hash],
+  );
+
   const share = async (): Promise<void> => {
-    location.hash = linkOf(session.scenario);
-    await navigator.clipboard?.writeText(location.href).catch(() => undefined);
-    setCopied(true);
-    setTimeout(() => setCopied(false), COPIED_NOTICE_MS);
+    history.replaceState(null, "", linkOf(session.scenario));
+    try {
+      await navigator.clipboard.writeText(location.href);
+      setSharedNotice("Link copied");
+    } catch {
+      setSharedNotice("Copy the link from the address bar");
+    }
+    setTimeout(() => setSharedNotice(null), SHARED_NOTICE_MS);
   };
 
   // One button cuts off the leader, or fixes all cables if any is cut.
@@ -105,6 +129,7 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
           {session.servers} servers run in this page, with the same code as in production. Kill one,
           cut a connection or slow down a disk, and watch how they recover.
         </p>
+        {hasBrokenLink && <p role="alert">The link is damaged, so this is not the shared run.</p>}
       </header>
       <nav class="controls" aria-label="Controls">
         <button
@@ -164,22 +189,17 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
           />{" "}
           Write
         </label>
-        <button type="button" onClick={() => replaceSession(new LabSession())}>
+        <button type="button" onClick={() => startAnew(null)}>
           Start again
         </button>
         <button type="button" onClick={() => void share()}>
-          {copied ? "Link copied" : "Share"}
+          {sharedNotice ?? "Share"}
         </button>
         <ScenePlayer
           ensemble={ensemble}
           scene={scene}
           act={(action) => session.act(action)}
-          choose={(chosen) => {
-            setScene(chosen);
-            if (chosen !== null) {
-              replaceSession(new LabSession({ seed: 1, servers: chosen.servers, actions: [] }));
-            }
-          }}
+          choose={(chosen) => (chosen === null ? setScene(null) : startAnew(chosen))}
         />
       </nav>
       <div class="columns">

@@ -32,6 +32,8 @@ export interface Message {
   readonly isRoutine: boolean;
   readonly sentMs: number;
   readonly arrivesMs: number;
+  /** Is set if its cable is cut, or its receiver is down, before it arrives. */
+  isLost?: boolean;
 }
 
 /** @returns null for bytes without a message of their own, such as the start of a connection */

@@ -40,6 +40,7 @@ export function ScenePlayer({ ensemble, scene, choose, act }: ScenePlayerProps) 
       <label>
         Scene{" "}
         <select
+          value={scene?.title ?? "none"}
           onChange={(event) => {
             setStepIndex(0);
             choose(SCENES[event.currentTarget.selectedIndex - 1] ?? null);

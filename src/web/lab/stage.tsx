@@ -61,11 +61,9 @@ export function Stage({ ensemble, selected, showsNames, select, toggleCable }: S
       ))}
       {Object.entries(CLIENTS).map(([client, place]) => (
         <g key={client} class="shell">
-          {ensemble.servers
-            .filter(({ peers }) => [...peers.values()].includes(client))
-            .map(({ name }) => (
-              <Line key={name} class="shell-cable" from={place} to={positionOfHost(name)} />
-            ))}
+          {ensemble.hostsServing(client).map((host) => (
+            <Line key={host} class="shell-cable" from={place} to={positionOfHost(host)} />
+          ))}
           <rect x={place.x - 34} y={place.y - 18} width={68} height={36} rx={6} />
           <text x={place.x} y={place.y + 5}>
             {client}
@@ -119,6 +117,8 @@ interface MessageDotProps {
 /** A message on its way from one host to another. */
 function MessageDot({ message, showsName, from, to, nowMs }: MessageDotProps) {
   const progress = (nowMs - message.sentMs) / Math.max(0.001, message.arrivesMs - message.sentMs);
+  if (message.isLost && progress > 0.5) return null;
+
   const x = from.x + (to.x - from.x) * progress;
   const y = from.y + (to.y - from.y) * progress;
 

@@ -3,8 +3,10 @@
  * its ephemeral znodes and its watches. A `Source` is the page's view of one server.
  */
 import { useReducer, useRef, useState } from "preact/hooks";
+import { timeText } from "../player/state-texts.ts";
 import { usePolling } from "./polling.ts";
-import type { SessionDetails, Source } from "./source.ts";
+import { NOT_ASKED, type SessionDetails, type Source } from "./source.ts";
+import { visibleName } from "./visible-name.ts";
 
 const REFRESH_MS = 3000;
 const MAX_CLIENTS = 50;
@@ -43,7 +45,7 @@ function ClientTable({ source }: { readonly source: Source }) {
   } | null>(null);
 
   const { clients, problem } = source;
-  if (problem !== null) return <p>{problem}</p>;
+  if (problem !== null || clients === null) return <p>{problem ?? NOT_ASKED}</p>;
   if (clients.length === 0) return <p>No client is connected.</p>;
 
   const toggleDetails = async (sessionId: string): Promise<void> => {
@@ -97,6 +99,7 @@ function ClientTable({ source }: { readonly source: Source }) {
       {chosen?.details.error != null && <p>{chosen.details.error}.</p>}
       {chosen?.details.error === null && (
         <>
+          <p class="hint">At {timeText(chosen.details.atMs)}, the session had these:</p>
           <Paths title="Ephemeral znodes" paths={chosen.details.ephemerals} />
           <Paths title="Watches" paths={chosen.details.watched} />
         </>
@@ -113,8 +116,9 @@ function Paths({ title, paths }: { readonly title: string; readonly paths: reado
       </h3>
       <ul class="paths">
         {paths.slice(0, MAX_PATHS).map((path) => (
-          <li key={path}>{path}</li>
+          <li key={path}>{visibleName(path)}</li>
         ))}
+        {paths.length > MAX_PATHS && <li>and {paths.length - MAX_PATHS} more</li>}
       </ul>
     </>
   );

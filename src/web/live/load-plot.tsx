@@ -16,6 +16,9 @@ const HEIGHT = 64;
 const LEFT = 62;
 const TOP = 10;
 
+/** The line is interrupted where no sample was taken for longer than this. */
+const MAX_GAP_MS = 2500;
+
 /** The plot, with the latest value in its caption. */
 export function LoadPlot({ name, unit, source, measure }: LoadPlotProps) {
   const { loadSamples, problem } = source;
@@ -26,9 +29,12 @@ export function LoadPlot({ name, unit, source, measure }: LoadPlotProps) {
   const y = (value: number): number => TOP + HEIGHT * (1 - value / maxValue);
 
   const nowMs = Date.now();
-  const points = loadSamples
+  const line = loadSamples
     .filter(({ atMs }) => nowMs - atMs <= LOAD_HISTORY_MS)
-    .map((sample) => `${x(nowMs - sample.atMs)},${y(measure(sample))}`);
+    .map((sample, at, all) => {
+      const continues = at > 0 && sample.atMs - all[at - 1]!.atMs <= MAX_GAP_MS;
+      return `${continues ? "L" : "M"}${x(nowMs - sample.atMs)} ${y(measure(sample))}`;
+    });
 
   return (
     <figure>
@@ -50,7 +56,7 @@ export function LoadPlot({ name, unit, source, measure }: LoadPlotProps) {
             {agoMs === 0 ? "now" : `${agoMs / 1000} s ago`}
           </text>
         ))}
-        <polyline points={points.join(" ")} />
+        <path d={line.join("")} />
       </svg>
     </figure>
   );

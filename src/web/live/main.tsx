@@ -109,7 +109,7 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
             <ServerChart key={source.url} {...shownHistory} chartData={chartData} showsAll />
           )}
           {view === "Messages" && <Messages sources={sources} />}
-          {view === "Data" && <ZnodeBrowser key={source.url} url={source.url} />}
+          {view === "Data" && <ZnodeBrowser key={source.url} source={source} />}
           {view === "Shell" && <ServerShell key={source.url} url={source.url} />}
         </section>
         <section aria-label="Transitions, load and clients">

@@ -42,7 +42,7 @@ export function remoteRuntime(url: string): ClientRuntime {
           if (sockets.delete(id)) {
             client.socketClosed(
               id,
-              "The server does not accept client connections from this page.",
+              "The server is down, does not serve, or does not accept this page as a client.",
             );
           }
         };

@@ -30,6 +30,8 @@ export interface Status {
 
 /** The answer to the command `charts`. */
 interface ChartsAnswer extends Status {
+  /** Why the server has refused the command. The other fields are then missing. */
+  readonly error: string | null;
   readonly packets_received: number;
   readonly avg_latency: number;
   /** How many transitions the server has recorded since its start. */
@@ -66,6 +68,8 @@ export interface SessionDetails {
   readonly watched: readonly string[];
   /** Why the server does not show these paths; null if it does. */
   readonly error: string | null;
+  /** When they were read, in ms since 1970. */
+  readonly atMs: number;
 }
 
 type PathsBySession = Readonly<Record<string, readonly string[]>>;
@@ -107,13 +111,14 @@ export class Source {
   /** The transitions of the server's charts, with the times of its monotonic clock. */
   readonly chartHistory = new ChartHistory();
 
-  /** The last known status, which stays when the server no longer answers. */
+  /** The last known status. It is that of the running process only while `problem` is null. */
   status: Status | null = null;
 
-  /** Why the server does not answer; null if it does. */
+  /** Why the status is not known. Any failed request sets this, and only a new status clears it. */
   problem: string | null = NOT_ASKED;
 
-  clients: readonly Client[] = [];
+  /** null until the running process has listed them. */
+  clients: readonly Client[] | null = null;
   readonly loadSamples: LoadSample[] = [];
 
   /** If this server leads: its messages about txns, summed up by second. */
@@ -159,6 +164,10 @@ export class Source {
     const stepsRead = this.#stepsRead;
     const answer = await this.#request<ChartsAnswer>(`charts?after=${stepsRead}`);
     if (answer === null) return;
+    if (answer.error !== null) {
+      this.problem = `${answer.error}.`;
+      return;
+    }
 
     // The answer has revealed a restart. The server counts from 0 again, so we asked for too
     // little.
@@ -173,6 +182,7 @@ export class Source {
       this.chartHistory.step({ atMs, server, chart, from, to, event: { type: event, reason } });
     }
     this.status = answer;
+    this.problem = null;
 
     // The messages explain an election, also if the server that caused it does not answer any more.
     const hasChangedPhase = steps.some(([, chart, from, , to]) => chart === "peer" && from !== to);
@@ -184,7 +194,7 @@ export class Source {
   /** Reads the list of the server's client connections. */
   async refreshClients(): Promise<void> {
     const answer = await this.#request<{ connections?: readonly Client[] }>("connections");
-    this.clients = answer?.connections ?? [];
+    this.clients = answer && (answer.connections ?? []);
   }
 
   /** Reads the new messages between this server and others. Concurrent calls share a request. */
@@ -215,7 +225,8 @@ export class Source {
     return {
       ephemerals: dump?.session_id_to_ephemeral_paths?.[sessionId] ?? [],
       watched: watches?.session_id_to_watched_paths?.[sessionId] ?? [],
-      error: dump?.error ?? null,
+      error: dump === null || watches === null ? "The server did not respond" : dump.error,
+      atMs: Date.now(),
     };
   }
 
@@ -231,8 +242,11 @@ export class Source {
   }
 
   async #readMessages(): Promise<void> {
-    const answer = await this.#request<MessagesAnswer>(`messages?after=${this.#messagesRead}`);
-    if (answer === null) return;
+    const messagesRead = this.#messagesRead;
+    const answer = await this.#request<MessagesAnswer>(`messages?after=${messagesRead}`);
+
+    // After a restart, the next request begins with the first message of the new process.
+    if (answer?.messages === undefined || this.#messagesRead !== messagesRead) return;
 
     const self = answer.server;
     this.#messagesRead = answer.messages_written;
@@ -259,16 +273,26 @@ export class Source {
     // server has been restarted.
     const earliestStartMs = requestedMs - monotonicMs;
     if (this.status !== null && earliestStartMs > this.#startedMs + MAX_DRIFT_MS) {
-      this.#messagesBeforeRestart = this.messageRecords().slice(-MAX_MESSAGE_RECORDS);
-      this.#messages = [];
-      this.#startEstimatesMs = [];
-      this.chartHistory.ended(this.status.server, 0);
-      this.#stepsRead = 0;
+      this.#forgetProcess(this.status.server);
     }
 
     const earlierEstimates = this.#startEstimatesMs.slice(-MAX_START_ESTIMATES);
     this.#startEstimatesMs = [...earlierEstimates, Date.now() - monotonicMs];
     this.#startedMs = Math.min(...this.#startEstimatesMs);
+  }
+
+  #forgetProcess(server: number): void {
+    this.problem ??= NOT_ASKED;
+    this.clients = null;
+    this.chartHistory.ended(server, 0);
+
+    this.#messagesBeforeRestart = this.messageRecords().slice(-MAX_MESSAGE_RECORDS);
+    this.#messages = [];
+    this.#lastMessagesAnswer = null;
+    this.#startEstimatesMs = [];
+    this.#stepsRead = 0;
+    this.#messagesRead = 0;
+    this.#packetsReceived = null;
   }
 
   /** Runs a command of the AdminServer, and returns its answer; null if there is none. */
@@ -278,7 +302,6 @@ export class Source {
       const response = await fetch(`${this.url}/commands/${command}`, {
         signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS),
       });
-      this.problem = null;
 
       // JavaScript numbers would round session ids, so they are turned into strings.
       const text = (await response.text()).replace(/("session_id" : )(-?\d+)/g, '$1"$2"');

@@ -1,33 +1,64 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { shownValue } from "./value.ts";
+import { shownValue, storedText } from "./value.ts";
+import { visibleName } from "./visible-name.ts";
 
 test.each([
-  [null, "null", "", true],
-  [Buffer.alloc(0), "empty", "", true],
-  [Buffer.from("grüße\n"), "text", "grüße\n", true],
-  [Buffer.from('{"a": [1]}'), "JSON", '{"a": [1]}', true],
-  [Buffer.from("{not json}"), "text", "{not json}", true],
-  [gzipSync('{"a": 1}'), "gzip of JSON", '{"a": 1}', false],
+  [null, "null", "", "\n"],
+  [Buffer.alloc(0), "empty", "", "\n"],
+  [Buffer.from("grüße\n"), "text", "grüße\n", "\n"],
+  [Buffer.from('{"a": [1]}'), "JSON", '{"a": [1]}', "\n"],
+  [Buffer.from("{not json}"), "text", "{not json}", "\n"],
+  [gzipSync('{"a": 1}'), "gzip of JSON", '{"a": 1}', null],
   [
     gzipSync("cut in the middle").subarray(0, 12),
     "bytes",
     expect.stringMatching(/^00000000 {2}1f 8b 08/),
-    false,
+    null,
   ],
   [
     Buffer.from([0, 0, 0, 7, 0x6b]),
     "bytes",
     `00000000  00 00 00 07 6b${" ".repeat(33)}  ....k`,
-    false,
+    null,
   ],
-  [Buffer.alloc(300_000, "a"), "text, cut off", "a".repeat(200_000), false],
-])("%# is shown as %s", async (data, kind, text, isText) => {
-  expect(await shownValue(data)).toEqual({ kind, text, isText });
+])("%# is shown whole as %s", async (data, kind, text, lineEnd) => {
+  expect(await shownValue(data)).toEqual({ kind, text, note: "", lineEnd });
 });
 
-test("decompression of a small gzip with gigabytes of content stops early", async () => {
-  const { kind, text } = await shownValue(gzipSync(Buffer.alloc(50_000_000, "a")));
-  expect(kind).toBe("gzip of text, cut off");
-  expect(text.length).toBe(200_000);
+test.each([
+  ["text", Buffer.alloc(300_000, "a"), "200,000"],
+  ["text", Buffer.from("€".repeat(70_000)), "200,000"],
+  ["bytes", Buffer.alloc(32_769), "32,768"],
+  ["gzip of text", gzipSync(Buffer.alloc(50_000_000, "a")), "200,000"],
+  ["gzip of text", gzipSync("€".repeat(100_000)), "200,000"],
+  ["gzip of bytes", gzipSync(Buffer.alloc(40_000)), "32,768"],
+])("long %s says that it is cut off, and cannot be edited", async (kind, data, bytes) => {
+  expect(await shownValue(data)).toMatchObject({
+    kind,
+    note: `Only the first ${bytes} bytes are shown.`,
+    lineEnd: null,
+  });
+});
+
+test.each(["a\r\nb\r\n", "a\nb", "\ufeffa\r\n"])("an edit of %j keeps its bytes", async (text) => {
+  const value = await shownValue(Buffer.from(text));
+  expect(storedText(value.text.replaceAll("\r\n", "\n"), value)).toBe(text);
+});
+
+test.each(["a\r\nb\n", "a\rb", "a\r\r\n"])("%j cannot be edited", async (text) => {
+  expect(await shownValue(Buffer.from(text))).toMatchObject({
+    lineEnd: null,
+    note: expect.stringContaining("line ends"),
+  });
+});
+
+test.each([
+  ["lock", "lock"],
+  ["lock ", '"lock "'],
+  ['"lock"', String.raw`"\"lock\""`],
+  ["a\u00a0b", String.raw`"a\u{a0}b"`],
+  ["a\u200b\u202e", String.raw`"a\u{200b}\u{202e}"`],
+])("the name %j is shown as %s", (name, shown) => {
+  expect(visibleName(name)).toBe(shown);
 });

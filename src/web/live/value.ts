@@ -5,46 +5,71 @@ export interface ShownValue {
   /** `JSON`, `text`, `gzip of JSON`, `bytes`, … */
   readonly kind: string;
   readonly text: string;
-  /** Whether the shown text equals the stored data, so that it can be edited. */
-  readonly isText: boolean;
+
+  /** Says so if only the beginning is shown, or if text cannot be edited; otherwise "". */
+  readonly note: string;
+
+  /** The line end that an edit is stored with; null if an edit would change other bytes too. */
+  readonly lineEnd: "\n" | "\r\n" | null;
 }
 
 /** Longer values are cut off to keep the page responsive. */
-const MAX_CHARACTERS = 200_000;
-const MAX_BYTES_SHOWN = 4096;
+const MAX_TEXT_BYTES = 200_000;
+const MAX_HEX_BYTES = 32_768;
 
 const HEX_ROW_BYTES = 16;
 
 /** Guesses what the data is, and converts it to text. */
 export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
-  if (data === null) return { kind: "null", text: "", isText: true };
-  if (data.length === 0) return { kind: "empty", text: "", isText: true };
+  if (data === null) return { kind: "null", text: "", note: "", lineEnd: "\n" };
 
   const hasGzipMagic = data[0] === 0x1f && data[1] === 0x8b;
-  if (hasGzipMagic) {
-    const unpacked = await gunzipped(data);
-    if (unpacked !== null) {
-      const { kind, text } = await shownValue(unpacked);
-      return { kind: `gzip of ${kind}`, text, isText: false };
-    }
-  }
+  const unpacked = hasGzipMagic ? await gunzipped(data) : null;
+  if (unpacked === null) return plainValue(data);
+
+  const content = plainValue(unpacked);
+  return { ...content, kind: `gzip of ${content.kind}`, lineEnd: null };
+}
+
+/** The text to store for an edit. A browser's text area has turned every line end into "\n". */
+export function storedText(edited: string, { lineEnd }: ShownValue): string {
+  return edited.replaceAll("\n", lineEnd!);
+}
+
+function plainValue(data: Uint8Array): ShownValue {
+  const cutAt = (bytes: number): string =>
+    data.length > bytes ? `Only the first ${bytes.toLocaleString("en")} bytes are shown.` : "";
 
   const text = asText(data);
   if (text === null) {
-    return { kind: "bytes", text: hexDump(data.subarray(0, MAX_BYTES_SHOWN)), isText: false };
+    const dump = hexDump(data.subarray(0, MAX_HEX_BYTES));
+    return { kind: "bytes", text: dump, note: cutAt(MAX_HEX_BYTES), lineEnd: null };
   }
-  if (text.length > MAX_CHARACTERS) {
-    return { kind: "text, cut off", text: text.slice(0, MAX_CHARACTERS), isText: false };
+  if (data.length > MAX_TEXT_BYTES) {
+    return { kind: "text", text, note: cutAt(MAX_TEXT_BYTES), lineEnd: null };
   }
-  return { kind: isJson(text) ? "JSON" : "text", text, isText: true };
+
+  const kind = isJson(text) ? "JSON" : "text";
+  const lineEnds = new Set(text.match(/\r\n?|\n/g));
+  if (lineEnds.size > 1 || lineEnds.has("\r")) {
+    return { kind, text, note: "An editor would change its line ends.", lineEnd: null };
+  }
+
+  const lineEnd = lineEnds.has("\r\n") ? "\r\n" : "\n";
+  return { kind: text === "" ? "empty" : kind, text, note: "", lineEnd };
 }
 
 /**
- * The data as UTF-8 text, or null if it contains control characters other than tabs and line ends.
+ * The beginning of the data as UTF-8 text, or null if it contains control characters other than
+ * tabs and line ends.
  */
 function asText(data: Uint8Array): string | null {
   try {
-    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(data);
+    // The cut may divide a character, which a decoder of a stream leaves out.
+    const text = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(
+      data.subarray(0, MAX_TEXT_BYTES),
+      { stream: data.length > MAX_TEXT_BYTES },
+    );
     // biome-ignore lint/suspicious/noControlCharactersInRegex: they are what is looked for
     return /[\0-\x08\x0b\x0c\x0e-\x1f\x7f]/.test(text) ? null : text;
   } catch {
@@ -69,10 +94,10 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
     .pipeThrough(new DecompressionStream("gzip"))
     .getReader();
 
-  const parts: Uint8Array[] = [];
+  const parts: BlobPart[] = [];
   let length = 0;
   try {
-    while (length <= MAX_CHARACTERS) {
+    while (length <= MAX_TEXT_BYTES) {
       const { done, value } = await reader.read();
       if (done) break;
       parts.push(value);
@@ -82,14 +107,7 @@ async function gunzipped(data: Uint8Array): Promise<Uint8Array | null> {
     return null;
   }
   void reader.cancel().catch(() => {});
-
-  const whole = new Uint8Array(length);
-  let offset = 0;
-  for (const part of parts) {
-    whole.set(part, offset);
-    offset += part.length;
-  }
-  return whole;
+  return new Blob(parts).bytes();
 }
 
 /** `00000010  6b 61 66 6b 61 …  kafka…` */

@@ -5,14 +5,22 @@
 
 import { useEffect, useReducer, useState } from "preact/hooks";
 import { timeText } from "../player/state-texts.ts";
-import { childOf, type Selected, Znodes } from "./znodes.ts";
+import type { Source } from "./source.ts";
+import { storedText } from "./value.ts";
+import { visibleName } from "./visible-name.ts";
+import { childOf, type SearchResult } from "./znode-search.ts";
+import { type Selected, Znodes } from "./znodes.ts";
 
-const NOT_ADMITTED =
-  "The server does not accept this page as a client: see zoetrope.adminClients and " +
-  "zoetrope.adminOrigins in its zoo.cfg.";
+/** A browser does not tell a page why a WebSocket was refused. */
+const CONNECTING =
+  "Connecting … If this lasts, the server does not accept this page as a client: see " +
+  "zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
 
-/** `url` is that of the server's AdminServer. The session lasts as long as the component. */
-export function ZnodeBrowser({ url }: { readonly url: string }) {
+const NOT_SERVING = "The server does not serve clients at the moment.";
+
+/** The session lasts as long as the component. */
+export function ZnodeBrowser({ source }: { readonly source: Source }) {
+  const { url, status } = source;
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const [znodes, setZnodes] = useState<Znodes | null>(null);
   useEffect(() => {
@@ -25,32 +33,41 @@ export function ZnodeBrowser({ url }: { readonly url: string }) {
   const { state } = znodes.zk;
   const isConnected = state === "connected" || state === "readOnly";
 
+  // Without a connection the tree may be out of date. It is only hidden, so that an edit is kept.
+  const whyNotConnected = status?.mode == null ? NOT_SERVING : CONNECTING;
+  const outage = source.problem ?? (isConnected ? null : whyNotConnected);
+  const problem = znodes.selectionProblem ?? znodes.problem;
+
   return (
     <div class="znodes">
-      {!isConnected && <p class="problem">{NOT_ADMITTED}</p>}
+      {outage !== null && <p class="problem">{outage}</p>}
       <div class="znode-tools">
         <input
           type="search"
           aria-label="Search for znodes"
           placeholder="Search paths"
-          onInput={({ currentTarget }) => void znodes.search(currentTarget.value.trim())}
+          onInput={({ currentTarget }) => void znodes.search(currentTarget.value)}
         />
         <Login znodes={znodes} />
       </div>
-      <div class="znode-columns">
-        {znodes.hits === null ? (
+      <div class="znode-columns" hidden={outage !== null}>
+        {znodes.found === null ? (
           <Branch znodes={znodes} path="/" name="/" />
         ) : (
-          <Hits znodes={znodes} />
+          <Hits znodes={znodes} found={znodes.found} />
         )}
         <section aria-label="Selected znode">
-          {znodes.problem !== null && (
+          {problem !== null && (
             <p class="problem" role="alert">
-              {znodes.problem}
+              {problem}
             </p>
           )}
           {znodes.selected !== null && (
-            <Details key={znodes.selected.path} znodes={znodes} selected={znodes.selected} />
+            <Details
+              key={`${znodes.selected.path} ${znodes.selected.stat.czxid}`}
+              znodes={znodes}
+              selected={znodes.selected}
+            />
           )}
         </section>
       </div>
@@ -65,7 +82,7 @@ function Login({ znodes }: { readonly znodes: Znodes }) {
     <form
       onSubmit={(event) => {
         event.preventDefault();
-        void znodes.act(znodes.zk.addAuth("digest", credentials));
+        void znodes.authenticate(credentials);
         setCredentials("");
       }}
     >
@@ -112,10 +129,10 @@ function Branch({ znodes, path, name }: BranchProps) {
       <button
         type="button"
         class="name"
-        aria-pressed={znodes.selected?.path === path}
+        aria-pressed={znodes.selectedPath === path}
         onClick={() => znodes.select(path)}
       >
-        {name}
+        {visibleName(name)}
       </button>
       {node !== undefined && (
         <div class="children">
@@ -133,13 +150,13 @@ function Branch({ znodes, path, name }: BranchProps) {
 }
 
 /** The results of a search, which replace the tree. */
-function Hits({ znodes }: { readonly znodes: Znodes }) {
+function Hits({ znodes, found }: { readonly znodes: Znodes; readonly found: SearchResult }) {
   return (
     <div class="branch" aria-live="polite">
-      {znodes.hits?.length === 0 && "Nothing yet."}
-      {znodes.hits?.map((path) => (
+      {found.note !== "" && <p>{found.note}</p>}
+      {found.hits.map((path) => (
         <button type="button" class="name hit" key={path} onClick={() => znodes.select(path)}>
-          {path}
+          {visibleName(path)}
         </button>
       ))}
     </div>
@@ -151,18 +168,22 @@ interface DetailsProps {
   readonly selected: Selected;
 }
 
+/** What the user has typed, what it is to be stored as, and the version that it is based on. */
+interface Edit {
+  readonly text: string;
+  readonly stored: string;
+  readonly version: number;
+}
+
 /** The selected node: its data in an editor, buttons that change it, and its stat. */
 function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps) {
-  /** The user's edit and the version that it is based on; null if there is none. */
-  const [edit, setEdit] = useState<{ readonly text: string; readonly version: number } | null>(
-    null,
-  );
+  const [edit, setEdit] = useState<Edit | null>(null);
   const [child, setChild] = useState("");
   const { zk } = znodes;
 
   // Saving fails if somebody else has changed the node since the edit began.
   const save = async (): Promise<void> => {
-    if (edit !== null && (await znodes.act(zk.setData(path, edit.text, edit.version)))) {
+    if (edit !== null && (await znodes.act(zk.setData(path, edit.stored, edit.version)))) {
       setEdit(null);
     }
   };
@@ -172,24 +193,24 @@ function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps)
   };
 
   const remove = (): void => {
-    if (confirm(`Delete ${path}?`)) void znodes.act(zk.delete(path, stat.version));
+    if (confirm(`Delete ${visibleName(path)}?`)) void znodes.act(zk.delete(path, stat.version));
   };
 
   return (
     <>
-      <h3>{path}</h3>
+      <h3>{visibleName(path)}</h3>
       <textarea
         aria-label={`Data of ${path}`}
-        readOnly={!value.isText}
+        readOnly={value.lineEnd === null}
         spellcheck={false}
         value={edit?.text ?? value.text}
-        onInput={({ currentTarget }) =>
-          setEdit({ text: currentTarget.value, version: edit?.version ?? stat.version })
+        onInput={({ currentTarget: { value: text } }) =>
+          setEdit({ text, stored: storedText(text, value), version: edit?.version ?? stat.version })
         }
       />
       <p class="znode-tools">
         <span>
-          {value.kind}, {stat.dataLength} bytes
+          {value.kind}, {stat.dataLength} bytes. {value.note}
         </span>
         <button type="button" disabled={edit === null} onClick={() => void save()}>
           Save

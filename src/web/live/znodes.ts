@@ -6,6 +6,7 @@
 import { connect, type Stat, type ZooKeeper, ZooKeeperError } from "../../client/index.ts";
 import { remoteRuntime } from "./remote-runtime.ts";
 import { type ShownValue, shownValue } from "./value.ts";
+import { SEARCHING, type SearchResult, searchPaths } from "./znode-search.ts";
 
 /** A node whose children are shown. */
 export interface OpenNode {
@@ -26,11 +27,6 @@ export interface Selected {
   readonly acl: readonly string[];
 }
 
-/** The maximum number of nodes that a search visits, and of results. */
-const MAX_SEARCHED = 50_000;
-const MAX_HITS = 200;
-const MAX_CONCURRENT_READS = 64;
-
 /** The components read its fields, and are redrawn through `onChange`. */
 export class Znodes {
   readonly zk: ZooKeeper;
@@ -38,13 +34,16 @@ export class Znodes {
   /** The open nodes, by path. */
   readonly open = new Map<string, OpenNode>();
 
+  /** The path of the selected node, its details, and why they cannot be read. */
+  selectedPath: string | null = null;
   selected: Selected | null = null;
+  selectionProblem: string | null = null;
 
   /** Why the last operation failed, or null. */
   problem: string | null = null;
 
-  /** The paths that the search has found so far; null if there is no search. */
-  hits: readonly string[] | null = null;
+  /** null if there is no search. */
+  found: SearchResult | null = null;
 
   readonly #onChange: () => void;
 
@@ -82,7 +81,11 @@ export class Znodes {
     this.#selectionWatch.abort();
     this.#selectionWatch = new AbortController();
     const { signal } = this.#selectionWatch;
+    this.selectedPath = path;
+    this.selected = null;
+    this.selectionProblem = null;
     this.problem = null;
+    this.#onChange();
 
     const read = async (): Promise<void> => {
       const [{ data, stat }, acl] = await Promise.all([
@@ -97,13 +100,20 @@ export class Znodes {
       if (!signal.aborted) this.selected = { path, stat, value, acl };
     };
 
-    void this.#watch(path, signal, read).then((problem) => {
-      if (signal.aborted) return;
-
-      this.selected = null;
-      this.problem = problem;
-      this.#onChange();
+    void this.#watch(path, signal, read, (problem) => {
+      this.selectionProblem = problem;
+      if (problem !== null) this.selected = null;
     });
+  }
+
+  /** Adds credentials of the scheme `digest`, and reads again what may now be readable. */
+  async authenticate(credentials: string): Promise<void> {
+    if (!(await this.act(this.zk.addAuth("digest", credentials)))) return;
+
+    for (const [path, { problem }] of [...this.open]) {
+      if (problem !== null) this.#expand(path);
+    }
+    if (this.selectionProblem !== null) this.select(this.selectedPath!);
   }
 
   /** Awaits an operation, stores its error as `problem`, and returns whether it has succeeded. */
@@ -113,39 +123,24 @@ export class Znodes {
     return this.problem === null;
   }
 
-  /** Finds nodes whose path contains the text, breadth first. An empty text ends the search. */
+  /** Finds nodes whose path contains the text. An empty text ends the search. */
   async search(text: string): Promise<void> {
     const search = ++this.#latestSearch;
-    this.hits = text === "" ? null : [];
+    this.found = text === "" ? null : { hits: [], note: SEARCHING };
     this.#onChange();
     if (text === "") return;
 
-    let queue = ["/"];
-    let remainingReads = MAX_SEARCHED;
-    const hits: string[] = [];
-    while (queue.length > 0 && remainingReads > 0 && hits.length < MAX_HITS) {
-      const parents = queue.splice(0, Math.min(MAX_CONCURRENT_READS, remainingReads));
-      remainingReads -= parents.length;
-      const childNames = await Promise.all(
-        parents.map((path) => this.zk.getChildren(path).catch(() => [])),
-      );
-
+    for await (const found of searchPaths(this.zk, text)) {
       // The user has changed the search text in the meantime.
       if (search !== this.#latestSearch) return;
 
-      const children = parents.flatMap((path, index) =>
-        [...(childNames[index] ?? [])].sort().map((name) => childOf(path, name)),
-      );
-      queue = queue.concat(children);
-
-      const matches = children.filter((path) => path.toLowerCase().includes(text.toLowerCase()));
-      hits.push(...matches.slice(0, MAX_HITS));
-      this.hits = hits.slice(0, MAX_HITS);
+      this.found = found;
       this.#onChange();
     }
   }
 
   #expand(path: string): void {
+    this.open.get(path)?.stop.abort();
     const node: OpenNode = { children: null, problem: null, stop: new AbortController() };
     this.open.set(path, node);
     this.#onChange();
@@ -153,9 +148,9 @@ export class Znodes {
     const read = async (): Promise<void> => {
       node.children = [...(await this.zk.getChildren(path))].sort();
     };
-    void this.#watch(path, node.stop.signal, read).then((problem) => {
+    void this.#watch(path, node.stop.signal, read, (problem) => {
       node.problem = problem;
-      this.#onChange();
+      if (problem !== null) node.children = null;
     });
   }
 
@@ -170,30 +165,31 @@ export class Znodes {
   }
 
   /**
-   * Calls `read` at once and after each change of the node, until the signal is aborted.
+   * Calls `read` at once and after each change of the node, until the signal is aborted. It goes on
+   * after an error, since a deleted node may be created again.
    *
-   * @returns the message of the error that has ended it, if any
+   * @param settled gets the message of the error after each attempt, or null
    */
   async #watch(
     path: string,
     signal: AbortSignal,
     read: () => Promise<void>,
-  ): Promise<string | null> {
+    settled: (problem: string | null) => void,
+  ): Promise<void> {
+    const report = (problem: string | null): void => {
+      if (signal.aborted) return;
+      settled(problem);
+      this.#onChange();
+    };
+
     try {
       for await (const _ of this.zk.watch(path, { signal })) {
-        await read();
-        this.#onChange();
+        report(await read().then(() => null, errorText));
       }
-      return null;
     } catch (error) {
-      return signal.aborted ? null : errorText(error);
+      report(errorText(error));
     }
   }
-}
-
-/** The path of a node's child. */
-export function childOf(path: string, name: string): string {
-  return path === "/" ? `/${name}` : `${path}/${name}`;
 }
 
 function isBelow(path: string, ancestor: string): boolean {

@@ -18,6 +18,8 @@ export interface LaneMessage {
   readonly arrivesMs: number;
   /** Whether the receiver has no record of it: it was lost, or its receiver was restarted since. */
   readonly isUnconfirmed?: boolean;
+  /** Whether it is known not to arrive. Its arrow then ends halfway. */
+  readonly isLost?: boolean;
 }
 
 /** A dot with a text on a lane, for example where a server enters a phase. */
@@ -154,7 +156,11 @@ export function Lanes({
         ))}
         {visibleMessages.map((message) => {
           const from = { x: x(message.from), y: y(message.sentMs) };
-          const to = { x: x(message.to), y: y(message.arrivesMs) };
+          const share = message.isLost ? 0.5 : 1;
+          const to = {
+            x: from.x + share * (x(message.to) - from.x),
+            y: from.y + share * (y(message.arrivesMs) - from.y),
+          };
 
           const fullText =
             message.detail === undefined ? message.name : `${message.name} ${message.detail}`;
@@ -167,16 +173,17 @@ export function Lanes({
               }
             : { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
           const left = middle.x - halfWidth;
-          const caveat = message.isUnconfirmed ? "; it may not have arrived" : "";
+          const hasArrived = !message.isLost && !message.isUnconfirmed;
+          const caveat = message.isLost ? "; it is lost" : "; it may not have arrived";
 
           return (
             <g
               key={`${message.from}${message.to}${message.sentMs}${message.name}`}
-              class={`message ${message.kind} ${message.isUnconfirmed ? "unconfirmed" : ""}`}
+              class={`message ${message.kind} ${hasArrived ? "" : "unconfirmed"}`}
             >
-              <title>{`${message.from} to ${message.to}: ${fullText}${caveat}`}</title>
+              <title>{`${message.from} to ${message.to}: ${fullText}${hasArrived ? "" : caveat}`}</title>
               <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
-              {!message.isUnconfirmed && <circle cx={to.x} cy={to.y} r={2.5} />}
+              {hasArrived && <circle cx={to.x} cy={to.y} r={2.5} />}
               {claimSpace(left, middle.y - 5, text) && (
                 <text x={middle.x} y={middle.y - 2}>
                   {text}
