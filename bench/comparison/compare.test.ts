@@ -223,6 +223,21 @@ test("the page has the headlines, all figures, and the history with its reasons"
   expect(html).not.toMatch(/NaN|undefined|Infinity|<b>now/);
 });
 
+test("a cost that alone has risen is a headline, and a bar beyond the plot has its value", async () => {
+  const changes = simulate(1, { noise: 0.001 });
+  const at = changes.findIndex(({ group }) => group === "Costs");
+  const risen = { ...changes[at]!, verdict: "worse", change: 2.83, low: 2.7, high: 2.9 } as const;
+  const machine = { cpu: "a", cores: 2, kernel: "6", node: "v26" };
+
+  const html = await comparisonPage(
+    { date: "", machine, now: "", before: "", changes: changes.with(at, risen), cause: null },
+    { reference: "0123456789", recorded: [] },
+  );
+
+  expect(/<header>.*<\/header>/s.exec(html)![0]).toMatch(/Costs: HIGHER.*\+283/);
+  expect(/<svg.*<\/svg>/s.exec(html)![0]).toMatch(/\+283.*▸/);
+});
+
 test("a throughput that the load generator has limited is never called not slower", () => {
   const changes = simulate(1, { noise: 0.01, generatorShare: 0.97 });
 

@@ -2,7 +2,7 @@
  * The HTML page that `npm run bench` writes for a comparison of two revisions. It begins with the
  * three headlines. All figures follow, and then the history of the recorded commits.
  */
-import { barX, dot, gridX, line, ruleX, ruleY } from "@observablehq/plot";
+import { barX, dot, gridX, line, ruleX, ruleY, text } from "@observablehq/plot";
 import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
 import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
@@ -25,7 +25,7 @@ import {
 } from "./report.ts";
 import { percent } from "./statistics.ts";
 
-/** The plot extends to a change of 30 % to 100 %. Larger changes are drawn at its edge. */
+/** The plot extends to a change of 30 % to 100 %. A larger one ends at the edge, with its value. */
 const MIN_EXTENT = 0.3;
 const MAX_EXTENT = 1;
 
@@ -59,8 +59,8 @@ export async function comparisonPage(comparison: Comparison, baseline: Baseline)
           numbersFrom={1}
           rows={changes.map((change) => ({ cells: cells(change), class: change.verdict }))}
         />
-        {conclusionOf(changes).map((text) => (
-          <p>{text}</p>
+        {conclusionOf(changes).map((sentence) => (
+          <p>{sentence}</p>
         ))}
       </Section>
       {cause && <Profile {...cause} />}
@@ -96,8 +96,8 @@ function Profile(cause: Cause) {
   return (
     <>
       <Section title={causeTitle(cause)}>
-        {[...cause.findings, functionsNote(cause)].map((text) => (
-          <p>{text}</p>
+        {[...cause.findings, functionsNote(cause)].map((sentence) => (
+          <p>{sentence}</p>
         ))}
         {rows.length > 0 && <Table head={FUNCTIONS_HEAD} rows={rows} />}
       </Section>
@@ -117,8 +117,9 @@ function Profile(cause: Cause) {
 
 /** Plots each change as a bar in the colour of its verdict, and its interval as a line. */
 function Intervals({ changes }: { readonly changes: readonly Change[] }) {
-  const ends = changes.flatMap(({ low, high }) => [-low, high]);
+  const ends = changes.flatMap(({ low, high }) => [-low, high]).filter(Number.isFinite);
   const extent = Math.min(Math.max(MIN_EXTENT, ...ends), MAX_EXTENT);
+  const tooLong = changes.filter(({ change, high }) => change > extent || high > extent);
 
   return (
     <>
@@ -142,6 +143,14 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
           barX(changes, { x1: 0, x2: "change", y: "name", fill: colourOf, fillOpacity: 0.7 }),
           ruleY(changes, { x1: "low", x2: "high", y: "name", stroke: "var(--ink)" }),
           ruleX([0]),
+          text(tooLong, {
+            x: extent,
+            y: "name",
+            text: (change: Change) => `${percent(change.change)} (${intervalText(change)}) ▸`,
+            textAnchor: "end",
+            fill: "var(--ink)",
+            stroke: "var(--paper)",
+          }),
         ]}
       />
     </>

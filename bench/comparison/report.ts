@@ -37,15 +37,21 @@ export interface Headline {
   readonly meaning: string;
 }
 
-/** The verdict on each group of speeds whose loads have run. */
+/** The verdict on each group of speeds whose loads have run, and on costs that have risen. */
 export function headlinesOf(changes: readonly Change[]): Headline[] {
-  return [...HEADLINES, "Other requests" as const].flatMap((group) => {
+  const speeds = [...HEADLINES, "Other requests" as const].flatMap((group) => {
     const own = changes.filter((change) => change.group === group);
     const verdict = PRECEDENCE.find((wanted) => own.some((change) => change.verdict === wanted));
     if (verdict === undefined) return [];
 
     return { heading: `${group}: ${wordsFor(verdict, own)}`, verdict, meaning: GROUPS[group] };
   });
+
+  const risen = changes.filter(({ group, verdict }) => group === "Costs" && verdict === "worse");
+  if (risen.length === 0) return speeds;
+
+  const meaning = risen.map(({ name, change }) => `${name}: ${percent(change)}`).join("; ");
+  return [...speeds, { heading: `Costs: ${wordsFor("worse", risen)}`, verdict: "worse", meaning }];
 }
 
 /** The whole result for a terminal. */

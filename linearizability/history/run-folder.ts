@@ -6,10 +6,11 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { decodeJson, readJsonFile, readLines, writeJsonFile } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
 import {
   FileSizes,
+  Header,
   HISTORY_FILE,
   MANIFEST_FILE,
   REPORT_FOLDER,
@@ -85,11 +86,28 @@ export function openRun(path: string): RunFolder {
 export function runsUnder(folder: string): string[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
 
-  const endOf = (path: string) => statSync(join(path, HISTORY_FILE)).mtimeMs;
   const paths = readdirSync(folder).map((name) => join(folder, name));
-  return paths
-    .filter((path) => existsSync(join(path, HISTORY_FILE)))
-    .sort((a, b) => endOf(a) - endOf(b));
+  return oldestFirst(paths.filter((path) => existsSync(join(path, HISTORY_FILE))));
+}
+
+/** Sorts runs by their start. One that does not say when that was counts by its file's time. */
+export function oldestFirst(runs: readonly string[]): string[] {
+  return runs
+    .map((run) => ({ run, atMs: startOf(run) ?? statSync(join(run, HISTORY_FILE)).mtimeMs }))
+    .sort((a, b) => a.atMs - b.atMs)
+    .map(({ run }) => run);
+}
+
+/** When a run began according to its history, in ms since 1970; null if that does not say. */
+export function startOf(run: string): number | null {
+  const file = join(run, HISTORY_FILE);
+  try {
+    const [firstLine = ""] = readLines(file);
+    return decodeJson(Header, firstLine, file, 1).startedAt || null;
+  } catch (error) {
+    if (error instanceof FileFormatError) return null;
+    throw error;
+  }
 }
 
 /** The runs in a folder that were made by the latest command. One command can make several. */

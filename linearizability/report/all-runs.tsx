@@ -1,13 +1,14 @@
 /** The page that lists all runs in a folder, newest first, each with its verdict and its report. */
-import { existsSync, statSync, writeFileSync } from "node:fs";
-import { basename, join } from "node:path";
+import { existsSync, readdirSync, writeFileSync } from "node:fs";
+import { join, relative, sep } from "node:path";
 import * as S from "effect/Schema";
 import { htmlDocument, Section, Table } from "../../harness/pages/document.tsx";
+import { quoted } from "../../harness/processes/shell.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
 import { counted } from "../checker/findings/describe.ts";
-import { HISTORY_FILE, REPORT_FOLDER } from "../history/format.ts";
-import { reportPath, runsUnder } from "../history/run-folder.ts";
+import { REPORT_FOLDER } from "../history/format.ts";
+import { oldestFirst, reportPath, runsUnder, startOf } from "../history/run-folder.ts";
 import { JSON_FILE, PAGE_FILE } from "./index.ts";
 import { formatCount } from "./numbers.ts";
 import { STYLE } from "./style.ts";
@@ -26,9 +27,16 @@ type Report = typeof Report.Type;
 
 const ROW_CLASSES = { valid: "", violation: "broken", unknown: "partly-checked" } as const;
 
-/** Writes the page into the folder of the runs, and returns its path. */
+/**
+ * Writes the page into the folder of the runs, and returns its path. It also lists the runs in
+ * subfolders, such as those of the demo.
+ */
 export function writeAllRuns(folder: string): string {
-  const runs = runsUnder(folder).map((path) => ({ path, report: reportOf(path) }));
+  const folders = [folder, ...readdirSync(folder).map((name) => join(folder, name))];
+  const runs = oldestFirst(folders.flatMap(runsUnder)).map((path) => ({
+    path,
+    report: reportOf(path),
+  }));
   const counts = (["violation", "unknown", "valid"] as const).map(
     (verdict) => `${verdict}: ${runs.filter(({ report }) => report?.verdict === verdict).length}`,
   );
@@ -38,8 +46,8 @@ export function writeAllRuns(folder: string): string {
     <main>
       <Section title={title} note={`${counts.join(", ")}. The newest run comes first.`}>
         <Table
-          head={["run", "ended (UTC)", "verdict", "system", "workloads", "faults", "operations"]}
-          rows={runs.toReversed().map(({ path, report }) => rowOf(path, report))}
+          head={["run", "began (UTC)", "verdict", "system", "workloads", "faults", "operations"]}
+          rows={runs.toReversed().map(({ path, report }) => rowOf(folder, path, report))}
           numbersFrom={6}
         />
       </Section>
@@ -62,22 +70,25 @@ function reportOf(run: string): Report | null {
   }
 }
 
-function rowOf(path: string, report: Report | null) {
-  const name = basename(path);
-  const ended = statSync(join(path, HISTORY_FILE))
-    .mtime.toISOString()
-    .slice(0, 16)
-    .replace("T", " ");
+function rowOf(folder: string, path: string, report: Report | null) {
+  const name = relative(folder, path);
+  const link = [...name.split(sep).map(encodeURIComponent), REPORT_FOLDER, PAGE_FILE].join("/");
+  const startMs = startOf(path);
+  const began =
+    startMs === null ? "unknown" : new Date(startMs).toISOString().slice(0, 16).replace("T", " ");
 
   if (report === null) {
-    const advice = ["not checked yet: ", <code>npm run check:linearizability -- {path}</code>];
-    return { cells: [name, ended, advice, "", "", "", ""], class: "not-checked" };
+    const advice = [
+      "not checked yet: ",
+      <code>npm run check:linearizability -- {quoted(path)}</code>,
+    ];
+    return { cells: [name, began, advice, "", "", "", ""], class: "not-checked" };
   }
 
   const { verdict, sentence, run, figures, program } = report;
   const cells = [
-    <a href={`${encodeURIComponent(name)}/${REPORT_FOLDER}/${PAGE_FILE}`}>{name}</a>,
-    ended,
+    <a href={link}>{name}</a>,
+    began,
     program ? `${program.text} The servers: ${sentence}` : sentence,
     run.system,
     run.workloads.join(", "),

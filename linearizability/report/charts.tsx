@@ -12,7 +12,7 @@ import { type FaultPeriod, faultPeriodsOf } from "../checker/run/fault-free-peri
 import { BUCKET_US } from "../checker/run/figures.ts";
 import type { History } from "../history/history.ts";
 import { Outcome } from "../history/operations.ts";
-import { type LeaderTerm, leaderTermsOf } from "./lanes.ts";
+import { type LeaderTerm, leaderTermsOf, loadEndOf } from "./lanes.ts";
 import { formatCount, formatTime } from "./numbers.ts";
 import { FAULT_LEGEND, OUTCOME_LEGEND } from "./page-parts.tsx";
 
@@ -71,7 +71,10 @@ export function Charts({ history }: { history: History }) {
     stacked,
   );
 
-  const answered = range(count).filter((i) => history.operations.isAnswered(i));
+  const loadEndUs = loadEndOf(history);
+  const ofLoad = range(count).filter((i) => invoked[i]! < loadEndUs);
+  const leftOut = ofLoad.length < count ? ", without the final reads" : "";
+  const answered = ofLoad.filter((i) => history.operations.isAnswered(i));
 
   // Latency: percentiles per bin.
   const latencies = { ...bins, y: (i: number) => (completed[i]! - invoked[i]!) / 1000 };
@@ -88,7 +91,7 @@ export function Charts({ history }: { history: History }) {
 
   return (
     <Section title="The run over time" {...(bands.length > 0 && { note: BANDS_NOTE })}>
-      <Figure caption="Operations per second, by outcome">
+      <Figure caption={`Operations per second, by outcome${leftOut}`}>
         <Legend entries={[...OUTCOME_LEGEND, ...(bands.length > 0 ? [FAULT_LEGEND] : [])]} />
         <Plot
           {...shared}
@@ -100,15 +103,13 @@ export function Charts({ history }: { history: History }) {
             faults,
             faultNames(bands, endUs),
             rectY(
-              range(count).filter(
-                (i) => outcome[i] === Outcome.info || history.operations.isAnswered(i),
-              ),
+              ofLoad.filter((i) => outcome[i] === Outcome.info || history.operations.isAnswered(i)),
               rates,
             ),
           ]}
         />
       </Figure>
-      <Figure caption="Response latency">
+      <Figure caption={`Response latency${leftOut}`}>
         <Legend
           entries={Object.entries({
             p50: "var(--blue)",

@@ -28,7 +28,8 @@ const MAX_DRAWN = 6000;
 /** In µs. */
 type Period = readonly [from: number, to: number];
 
-const container = document.getElementById("lanes")!;
+/** The report of a history without times has none. */
+const container = document.getElementById("lanes");
 let data: LanesData;
 
 function clock(us: number, digits: number): string {
@@ -102,7 +103,7 @@ function Timeline() {
       <div class="controls">
         <button onClick={() => zoom(0.5)}>closer</button>
         <button onClick={() => zoom(2)}>farther</button>
-        <button onClick={() => show(...data.focus)}>{container.dataset["home"]}</button>
+        <button onClick={() => show(...data.focus)}>{container!.dataset["home"]}</button>
         <button onClick={() => show(0, data.endUs)}>the whole run</button>
         {Boolean(data.sights?.length) && (
           <select
@@ -329,11 +330,12 @@ function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => fals
   return all.filter((item, at) => at % every === 0 || stays(item));
 }
 
-const packed = atob(container.dataset["lanes"]!);
-const bytes = new Uint8Array(packed.length).map((_, at) => packed.charCodeAt(at));
-void new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")))
-  .json()
-  .then((unpacked: LanesData) => {
-    data = unpacked;
-    render(<Timeline />, container);
-  });
+if (container !== null) {
+  const bytes = Uint8Array.fromBase64(container.dataset["lanes"]!);
+  void new Response(new Blob([bytes]).stream().pipeThrough(new DecompressionStream("gzip")))
+    .json()
+    .then((unpacked: LanesData) => {
+      data = unpacked;
+      render(<Timeline />, container);
+    });
+}

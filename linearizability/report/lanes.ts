@@ -14,9 +14,6 @@ import { type Explanation, hex } from "./explain.ts";
 /** Overlapping operations of one client are spread over at most this many rows. */
 const MAX_ROWS = 5;
 
-/** The longest period that is visible at first. */
-const FOCUS_US = 400_000;
-
 /** The overview strip divides the run into this many sections. */
 const STRIP_SECTIONS = 600;
 
@@ -75,6 +72,7 @@ export function lanesOf(
   const focusOn = (some: readonly number[], moment = 0) =>
     focusOf(invoked, completed, some, moment, endedAt);
   const bands = faultPeriodsOf(history);
+  const loadEndUs = loadEndOf(history);
   const drawn = Array.from({ length: count }, (_, i) => i);
 
   // The affected clients come first.
@@ -144,8 +142,16 @@ export function lanesOf(
       `${band.fault}: ${band.detail}`,
     ]),
     reigns: leaderTermsOf(history).map((reign) => [reign.from, reign.to, reign.server]),
-    strip: stripOf(invoked.subarray(0, count), endedAt),
+    strip: stripOf(
+      invoked.subarray(0, count).filter((t) => t < loadEndUs),
+      endedAt,
+    ),
   };
+}
+
+/** When the final reads begin. They come all at once, and would dwarf the load in a plot. */
+export function loadEndOf({ phases }: History): number {
+  return phases.find(({ phase }) => phase === "final")?.t ?? Number.POSITIVE_INFINITY;
 }
 
 /** A period in which one server considered itself the leader. */
@@ -226,8 +232,7 @@ function focusOf(
     ...answered.map((i) => completed[i]!),
   );
 
-  // The cause may be long ago; the end is more relevant.
-  const from = Math.max(Math.min(...highlighted.map((i) => invoked[i]!)), to - FOCUS_US);
+  const from = Math.min(...highlighted.map((i) => invoked[i]!));
   const margin = Math.max(2000, (to - from) * 0.15);
   return [Math.max(0, from - margin), to + margin];
 }

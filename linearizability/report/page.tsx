@@ -163,6 +163,11 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
         {violation.step && <pre>{locateInCode(violation).join("\n")}</pre>}
         <p>The guarantee: {guaranteeOf(violation.property).statement}</p>
         {remarks.map((remark) => remark !== null && <p>{remark}</p>)}
+        {judgement.history.hasTimes && explanation!.minimal.ops.length > 0 && (
+          <p>
+            <a href="#lanes">See it among all operations, on the timeline</a>
+          </p>
+        )}
         <ChartsLink href={chartsOf(violation)} />
       </Head>
     );

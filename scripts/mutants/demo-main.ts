@@ -3,12 +3,13 @@
  * bug in a copy of the checkout, records a short run of three such servers, and judges that run.
  */
 import { mkdirSync, mkdtempSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { argsOf, quoted } from "../../harness/processes/shell.ts";
 import { MANIFEST_FILE, RunManifest } from "../../linearizability/history/format.ts";
 import { openRun, runsUnder } from "../../linearizability/history/run-folder.ts";
+import { writeAllRuns } from "../../linearizability/report/all-runs.tsx";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -25,6 +26,8 @@ const VIOLATION = 1;
 /** The conventional exit code after SIGINT. */
 const INTERRUPTED = 130;
 
+const DEFAULT_OUT = "runs/demo";
+
 const command = commandLine(
   "npm run demo:violation --",
   `Runs three servers with a planted bug under load, and lets npm run check:linearizability check
@@ -33,7 +36,7 @@ const command = commandLine(
   Exit code: 0 the violation was found, 1 it was not, 2 wrong usage.`,
 )
   .argument("[bug]", "the bug to plant; see the list below", "ignored-version")
-  .option("--out <dir>", "directory for the run and its report", "runs/demo")
+  .option("--out <dir>", "directory for the run and its report", DEFAULT_OUT)
   .option("--run <command>", "your own program as the load, as in npm run faults")
   .addHelpText("after", () => {
     const rows = BUGS.map(({ name, how = "" }) => [name, how]);
@@ -53,6 +56,7 @@ await runTool(command, async (name, { out, run: program }) => {
   console.log("\nThe checker knows nothing about the bug. It now checks the recorded run.\n");
   const options = { stdio: "inherit", reject: false } as const;
   const { exitCode } = await execaNode(CHECKER, [run, `--under=${out}`], options);
+  if (out === DEFAULT_OUT) writeAllRuns(dirname(out));
   if (exitCode === VIOLATION) return 0;
 
   console.log("\nThe bug did not show up in this run. Some bugs need luck, so try again.");

@@ -28,6 +28,7 @@ const SCRIPT = `
   1 create ${PATH} 0
   1 set ${PATH} x as w
   fault ${FAULT}
+  wait 20000
   2 sync ${PATH} ! @w-1
   2 get ${PATH} ! @w-1`;
 
@@ -71,6 +72,14 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
     expect(errors).toEqual([]);
   });
 
+  test("the top links to the timeline, which has the violation's operations in view", async () => {
+    await page.getByRole("link", { name: "on the timeline" }).click();
+    expect(page.url()).toMatch(/#lanes$/);
+    expect(await page.locator("svg.lanes .op.few").count()).toBe(
+      await page.locator("tr.culprit").locator("xpath=../tr[td]").count(),
+    );
+  });
+
   test("buttons, the wheel and dragging change the period in view", async () => {
     const period = () => page.locator("output").textContent();
     const changes = async (action: Promise<void>, from: string | null) => {
@@ -90,6 +99,19 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
 
     await page.getByRole("button", { name: "the violation" }).click();
     await expect.poll(period).toBe(home);
+    expect(errors).toEqual([]);
+  });
+
+  test("the report of a history without times runs without an error", async () => {
+    const history = join(folder, "untimed.jsonl");
+    const lines = play(SCRIPT, "bad").lines.map((line) =>
+      JSON.stringify({ ...line, t: undefined }),
+    );
+    writeFileSync(history, lines.join("\n"));
+    const { page: file } = await writeReport(checkRun(openRun(history)), join(folder, "untimed"));
+
+    await page.goto(pathToFileURL(file).href);
+    expect(await page.locator("#lanes, a[href='#lanes']").count()).toBe(0);
     expect(errors).toEqual([]);
   });
 });

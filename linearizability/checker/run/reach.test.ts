@@ -14,8 +14,10 @@ test("only an answer counts for a request and for an error", () => {
 
   const { missingRequests, missingErrors } = reachOf({ operations, faults: [] }, {});
 
-  expect(missingRequests).toEqual(expect.arrayContaining(["delete", "create ephemeral"]));
-  expect(missingRequests).not.toContain("create container");
+  expect(missingRequests).toEqual(
+    expect.arrayContaining(["delete", "create ephemeral (not sequential)"]),
+  );
+  expect(missingRequests).not.toContain("create container (not sequential)");
   expect(missingErrors).toContain("NONODE");
   expect(missingErrors).not.toContain("NOAUTH");
 });
@@ -54,4 +56,16 @@ test("without the servers' steps, nothing is claimed about the charts", () => {
   const rows = describeUnreached(reachOf(NOTHING, {}));
 
   expect(rows.at(-1)).toEqual(["charts", expect.stringContaining("not known")]);
+});
+
+test("a create in a multi counts for its mode", () => {
+  const operations = new Operations();
+  const create = { op: "create", args: { path: "/a", data: "", mode: "ephemeral" } } as const;
+  const multi = operations.add(Op.multi, { ops: [create] });
+  operations.outcome[multi] = Outcome.ok;
+
+  const { missingRequests } = reachOf({ operations, faults: [] }, {});
+  expect(missingRequests.filter((name) => name.includes("ephemeral"))).toEqual([
+    "create ephemeralSequential",
+  ]);
 });

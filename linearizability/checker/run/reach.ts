@@ -8,7 +8,7 @@ import { ChartCoverage, type FiredCounts } from "../../../harness/chart-coverage
 import { type Chart, charts } from "../../../spec/charts.ts";
 import { ZNODE_ERRORS } from "../../../spec/models/znode-tree.ts";
 import { eventName } from "../../../src/web/viewer/chart-data.ts";
-import { MODES, type RunManifest } from "../../history/format.ts";
+import { type CreateMode, MODES, type RunManifest } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { isOfKeeper, OPS, Op, type Operations } from "../../history/operations.ts";
 
@@ -96,10 +96,15 @@ function isKeeperRequest(op: number): boolean {
   return isOfKeeper(op) || op === Op.listRecursive;
 }
 
+/** "create ephemeral" alone would seem to include the sequential ephemeral znodes. */
+function nameOfCreate(mode: CreateMode): string {
+  return mode.includes("Sequential") ? `create ${mode}` : `create ${mode} (not sequential)`;
+}
+
 function possibleRequests(): string[] {
   return [
     ...OPS.filter((name) => name !== "other" && !isKeeperRequest(Op[name])),
-    ...MODES.map((mode) => `create ${mode}`),
+    ...MODES.map(nameOfCreate),
     ...WATCHING_READS.map((op) => `${OPS[op]} with a watch`),
     ...PARTS_OF_MULTI.map((part) => `${part} in a multi`),
     ...MODES_OF_ADD_WATCH.map((mode) => `addWatch ${mode}`),
@@ -118,10 +123,13 @@ function answeredIn(operations: Operations): { requests: Set<string>; errors: Se
     const { ops = [], results = [], watches, name } = operations.extra[i]!;
 
     requests.add(isKeeperRequest(op) ? KEEPER_REQUESTS : (name ?? OPS[op]!));
-    if (op === Op.create) requests.add(`create ${MODES[operations.mode[i]!]}`);
+    if (op === Op.create) requests.add(nameOfCreate(MODES[operations.mode[i]!]!));
     if (op === Op.addWatch) requests.add(`addWatch ${watches}`);
     if (operations.watch[i] === 1) requests.add(`${OPS[op]} with a watch`);
-    for (const part of ops) requests.add(`${part.op} in a multi`);
+    for (const part of ops) {
+      requests.add(`${part.op} in a multi`);
+      if (part.op === "create") requests.add(nameOfCreate(part.args.mode));
+    }
 
     errors.add(operations.err[i]!);
     for (const result of results) if (typeof result === "string") errors.add(result);
