@@ -60,7 +60,6 @@ const DOCUMENTED: Partial<Record<Oddity, RegExp>> = {
   "has an unknown critical extension": /has the extension 1.2.3.4/,
   "has a critical CRL distribution point": /has the extension 2.5.29.31/,
   "permits only other names": /has name constraints/,
-  "permits the peer's name": /has name constraints/,
   "permits only other addresses": /has name constraints/,
   "excludes the peer's common name": /has name constraints/,
   "requires a policy and maps it to another": /requires a certificate policy/,
@@ -230,7 +229,13 @@ test.skipIf(!javaCompiler)(
         chosen.oddities.some(([, oddity]) => DOCUMENTED[oddity]?.test(ours)) ||
         (chosen.hasDecoy && ours.includes("was rejected"));
 
-      if (!agrees && !isDocumented) {
+      // Only our own validator can accept these chains, and it does not check name constraints.
+      const needsOwnValidator =
+        (!chosen.hasKeyIds && chosen.namesake !== "none") ||
+        chosen.oddities.some(([, oddity]) => oddity === "is for any purpose");
+      const isBeyondIt = needsOwnValidator && ours.includes("has name constraints");
+
+      if (!agrees && !isDocumented && !isBeyondIt) {
         differences.push(`${JSON.stringify(chosen)}\n  Java: ${byJava[at]}\n  we: ${ours}`);
       }
     }
@@ -244,6 +249,16 @@ test.skipIf(!javaCompiler)(
   },
   180_000,
 );
+
+test.for([
+  ["first", "permits the peer's name"],
+  ["last", "permits the peer's name"],
+  ["first", "has the name of its issuer"],
+  ["last", "has the name of its issuer"],
+] as const)("a new root (%s) locks out no chain whose CA %s", async ([namesake, oddity]) => {
+  const chain = buildChain({ ...CORRECT, hasKeyIds: true, namesake, oddities: [[1, oddity]] });
+  expect(await ourVerdict(chain, "client")).toBe(TRUSTED);
+});
 
 test("a CA cannot evade its name constraints with a wildcard, although Java lets it", async () => {
   const chosen = underIssuer("permits only other names", "has only a wildcard as its common name");

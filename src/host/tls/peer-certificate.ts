@@ -30,6 +30,19 @@ const MAX_CHAIN_LENGTH = 8;
 /** An authority is replaced by a copy that does not expire this long before it would. */
 const RENEWAL_MARGIN_MS = 60_000;
 
+/** The errors of OpenSSL that certificate-path.ts may overrule. All others are final. */
+const MAY_BE_OVERRULED = [
+  // OpenSSL has found no way to the trust store, for example because of a stand-in.
+  "UNABLE_TO_GET_ISSUER_CERT",
+  "UNABLE_TO_GET_ISSUER_CERT_LOCALLY",
+  "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
+  "SELF_SIGNED_CERT_IN_CHAIN",
+  "DEPTH_ZERO_SELF_SIGNED_CERT",
+
+  // Unlike Java, OpenSSL does not take anyExtendedKeyUsage for clientAuth or serverAuth.
+  "INVALID_PURPOSE",
+];
+
 /** The PEM that OpenSSL gets for one certificate of the trust store; none if it cannot be read. */
 export function trustAnchorsOf(pem: string): string[] {
   try {
@@ -69,7 +82,7 @@ export function certificateRefusal(
     const chain = presented.map(parseCertificate);
     const refusal = isTrusted(own)
       ? dateRefusal(chain[0]!)
-      : ((error && pathRefusal(chain, trusted, peer, inWords(error))) ??
+      : ((error && secondAttempt(error, chain, trusted, peer)) ??
         signedPathRefusal(signedPath(chain, trusted)) ??
         usageRefusal);
 
@@ -78,6 +91,17 @@ export function certificateRefusal(
   } catch {
     return `it or a CA in its chain is malformed${error === null ? "" : ` (${error})`}`;
   }
+}
+
+/** `pathRefusal` also says more exactly why a chain is refused for any other error. */
+function secondAttempt(
+  error: string,
+  chain: readonly X509Certificate[],
+  trusted: readonly X509Certificate[],
+  peer: TlsRole,
+): string | null {
+  const refusal = pathRefusal(chain, trusted, peer, inWords(error));
+  return refusal ?? (MAY_BE_OVERRULED.includes(error) ? null : inWords(error));
 }
 
 function signedPathRefusal(path: readonly Buffer[] | null): string | null {

@@ -27,28 +27,9 @@ const Oid = {
   encryptedKeyBag: "1.2.840.113549.1.12.10.1.2",
   certificateBag: "1.2.840.113549.1.12.10.1.3",
   pbes2: "1.2.840.113549.1.5.13",
-  tripleDes: "1.2.840.113549.1.12.1.3",
-  rc2With40Bits: "1.2.840.113549.1.12.1.6",
   /** The attribute of keytool's `trustedCertEntry`. */
   trustedByJava: "2.16.840.1.113894.746875.1.1",
 } as const;
-
-/** Node's names of the hashes of PBKDF2, by the OID of their HMAC. */
-const HASHES: Readonly<Record<string, string>> = {
-  "1.2.840.113549.2.7": "sha1",
-  "1.2.840.113549.2.8": "sha224",
-  "1.2.840.113549.2.9": "sha256",
-  "1.2.840.113549.2.10": "sha384",
-  "1.2.840.113549.2.11": "sha512",
-};
-
-/** The ciphers of PBES2, by OID. */
-const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]>> = {
-  "1.2.840.113549.3.7": ["des-ede3-cbc", 24],
-  "2.16.840.1.101.3.4.1.2": ["aes-128-cbc", 16],
-  "2.16.840.1.101.3.4.1.22": ["aes-192-cbc", 24],
-  "2.16.840.1.101.3.4.1.42": ["aes-256-cbc", 32],
-};
 
 /** The file is encrypted with an algorithm that is not supported, such as RC4. */
 export class OldEncryptionError extends Error {
@@ -162,98 +143,41 @@ function openSafe(safe: DerValue, password: string): Buffer {
   const algorithm = derChild(encrypted, 1);
   const { content } = derChild(encrypted, 2);
 
-  if (typeOf(algorithm) === Oid.rc2With40Bits) {
-    return decryptRc2(content, derivedKey(algorithm, password));
-  }
-  const decipher =
-    typeOf(algorithm) === Oid.tripleDes
-      ? tripleDes(algorithm, password)
-      : pbes2(algorithm, password);
-  return Buffer.concat([decipher.update(content), decipher.final()]);
+  return decrypt(content, algorithm, password);
 }
 
-/** The decipher for PBES2 with PBKDF2 (RFC 8018), which current tools use. */
-function pbes2(algorithm: DerValue, password: string) {
-  if (typeOf(algorithm) !== Oid.pbes2) throw new OldEncryptionError("an old cipher");
-
-  const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
-  const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [
-    DerValue,
-    DerValue,
-    ...DerValue[],
-  ];
-  const pseudoRandom = options.find(({ tag }) => tag === DerTag.sequence);
-  const hash = pseudoRandom === undefined ? "sha1" : HASHES[oidText(derChild(pseudoRandom, 0))];
-  const cipher = CIPHERS[oidText(derChild(scheme, 0))];
-  if (hash === undefined || cipher === undefined) throw new OldEncryptionError("an unusual cipher");
-
-  const { createDecipheriv, pbkdf2Sync } = process.getBuiltinModule("node:crypto");
-  const [name, keyBytes] = cipher;
-  const rounds = iterations.content.readUIntBE(0, iterations.content.length);
-  const key = pbkdf2Sync(password, salt.content, rounds, keyBytes, hash);
-  return createDecipheriv(name, key, derChild(scheme, 1).content);
+/** The part of node-forge that its types lack. */
+interface PasswordCiphers {
+  getCipher(oid: string, parameters: Forge.asn1.Asn1, password: string): Forge.cipher.BlockCipher;
 }
 
-const SHA1_BLOCK_BYTES = 64;
-
-/** The decipher for pbeWithSHAAnd3-KeyTripleDES-CBC. */
-function tripleDes(algorithm: DerValue, password: string) {
-  const { key, iv } = derivedKey(algorithm, password);
-  return process.getBuiltinModule("node:crypto").createDecipheriv("des-ede3-cbc", key, iv);
-}
-
-/**
- * pbeWithSHAAnd40BitRC2-CBC, with which Java 8 and OpenSSL 1 encrypt certificates. Node has no RC2.
- */
-function decryptRc2(content: Buffer, { key, iv }: { key: Buffer; iv: Buffer }): Buffer {
+/** Node has neither RC2 nor the key derivation of RFC 7292, which Java 8 and OpenSSL 1 use. */
+function decrypt(content: Buffer, algorithm: DerValue, password: string): Buffer {
   const require = createRequire(import.meta.url);
-  const { rc2, util }: typeof Forge = require("node-forge");
-  const cipher = rc2.createDecryptionCipher(key.toString("latin1", 0, 5), 40);
-  cipher.start(iv.toString("latin1"));
+  const { asn1, util, pbe }: typeof Forge & { pbe: PasswordCiphers } = require("node-forge");
+
+  const oid = typeOf(algorithm);
+  const parameters = asn1.fromDer(derChild(algorithm, 1).encoded.toString("latin1"));
+
+  let cipher: Forge.cipher.BlockCipher;
+  try {
+    // PBES2 takes the bytes of the password, and the older schemes its characters.
+    cipher = pbe.getCipher(
+      oid,
+      parameters,
+      oid === Oid.pbes2 ? util.encodeUtf8(password) : password,
+    );
+  } catch (cause) {
+    throw new OldEncryptionError("an old or unusual cipher", { cause });
+  }
+
   cipher.update(util.createBuffer(content.toString("latin1")));
-  if (!cipher.finish())
+  if (!cipher.finish()) {
     throw new Error(
       "The PKCS#12 file cannot be decrypted: the password is wrong, or the file is corrupt.",
     );
-  return Buffer.from(cipher.output.getBytes(), "latin1");
-}
-
-/**
- * Derives a key of 24 bytes and an IV from the password, as in RFC 7292, appendix B.2. A cipher
- * with a shorter key uses the beginning of this one.
- */
-function derivedKey(algorithm: DerValue, password: string): { key: Buffer; iv: Buffer } {
-  const { createHash } = process.getBuiltinModule("node:crypto");
-  const [salt, iterations] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
-  const rounds = iterations.content.readUIntBE(0, iterations.content.length);
-
-  // The salt and the password (UTF-16BE with a final NUL) are each repeated to fill whole blocks.
-  const inBlocks = (bytes: Buffer) =>
-    Buffer.alloc(Math.ceil(bytes.length / SHA1_BLOCK_BYTES) * SHA1_BLOCK_BYTES, bytes);
-  const passwordBytes = Buffer.from(`${password}\0`, "utf16le").swap16();
-  const input = Buffer.concat([inBlocks(salt.content), inBlocks(passwordBytes)]);
-
-  const derive = (purpose: "key" | "iv"): Buffer => {
-    const diversifier = Buffer.alloc(SHA1_BLOCK_BYTES, purpose === "key" ? 1 : 2);
-    let bytes: Buffer = Buffer.concat([diversifier, input]);
-    for (let round = 0; round < rounds; round++) bytes = createHash("sha1").update(bytes).digest();
-    return bytes;
-  };
-  const iv = derive("iv").subarray(0, 8);
-  const firstHash = derive("key");
-
-  // The key is longer than one hash. The input of the second hash is changed: to each block, as a
-  // big-endian number, the repeated first hash plus 1 is added.
-  for (let block = 0; block < input.length; block += SHA1_BLOCK_BYTES) {
-    let carry = 1;
-    for (let index = SHA1_BLOCK_BYTES - 1; index >= 0; index--) {
-      const sum = carry + input[block + index]! + firstHash[index % firstHash.length]!;
-      input[block + index] = sum & 0xff;
-      carry = sum >> 8;
-    }
   }
-
-  return { key: Buffer.concat([firstHash, derive("key")], 24), iv };
+  return Buffer.from(cipher.output.getBytes(), "latin1");
 }
 
 /** The certificate of a bag in PEM; none if the bag holds something else. */

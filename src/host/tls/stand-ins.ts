@@ -2,8 +2,9 @@
  * Hides some certificates of a trust store from OpenSSL during handshakes. It then finds no issuer
  * for their chains, and certificate-path.ts judges those. Two kinds are hidden:
  *
- * - Certificates of the same name. OpenSSL may pick the wrong one, and Node then takes the failed
- *   signature for a broken connection before anybody can make a second attempt.
+ * - Certificates of the same name that no key identifiers tell apart. OpenSSL may pick the wrong
+ *   one, and Node then takes the failed signature for a broken connection before anybody can make a
+ *   second attempt.
  * - Authorities that have signed each other. Node follows their issuers in an endless loop.
  */
 import type { X509Certificate } from "node:crypto";
@@ -23,12 +24,20 @@ export function withStandIns(options: SecureContextOptions): SecureContextOption
   const hasNamesake = (one: X509Certificate): boolean =>
     options.crl === undefined &&
     !extensionsOf(one.raw).has(Extension.nameConstraints) &&
-    trusted.some(({ subject, raw }) => subject === one.subject && !raw.equals(one.raw));
+    trusted.some((other) => !other.raw.equals(one.raw) && looksAlike(one, other));
 
   const ca = trusted.map((certificate, at) =>
     hasNamesake(certificate) || isInCycle(certificate, trusted) ? standIn(certificate) : pems[at]!,
   );
   return { ...options, ca };
+}
+
+/** Whether OpenSSL can take one of them for the other when it looks for an issuer. */
+function looksAlike(one: X509Certificate, other: X509Certificate): boolean {
+  const [id, otherId] = [one, other].map(
+    ({ raw }) => extensionsOf(raw).get(Extension.keyId)?.value,
+  );
+  return one.subject === other.subject && (!id || !otherId || id.equals(otherId));
 }
 
 /** For the shell, which leaves all verdicts to OpenSSL: it must not loop, so it trusts neither. */

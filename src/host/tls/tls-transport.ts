@@ -464,5 +464,5 @@ function explained(error: Error & { code?: string }): string {
 
 /** Whether a handshake has broken off because of a signature in the peer's chain. */
 function isBadSignature({ message }: Error): boolean {
-  return /ASN1_item_verify|RSA_padding_check|rsa_ossl_public_decrypt|asn1 encoding/.test(message);
+  return /item_verify|DigestVerify|RSA_padding_check|public_decrypt|asn1 encoding/.test(message);
 }

@@ -15,6 +15,7 @@ export type TlsRole = "server" | "client";
 
 /** The OIDs of extensions. */
 export const Extension = {
+  keyId: "2.5.29.14",
   keyUsage: "2.5.29.15",
   alternativeNames: "2.5.29.17",
   basicConstraints: "2.5.29.19",
