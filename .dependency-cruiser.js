@@ -53,7 +53,7 @@ const TOOLING = [
   "harness",
   "src/web/viewer",
   "src/testing/random.ts",
-  "src/cli/(command-line|json-files|table).ts",
+  "src/cli/(command-line|json-files|text-files|table).ts",
 ];
 
 /** The folders of `linearizability` that run the server's code, or watch it run. */

@@ -4,13 +4,15 @@
  * instead: those that tools such as Jepsen have recorded of other systems.
  */
 
-import { readFileSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { commandLine, type OptionsOf, runTool, UsageError } from "../src/cli/command-line.ts";
+import { checkNesting, readWholeText } from "../src/cli/text-files.ts";
 import { FileFormatError, messageOf, OperatingError } from "../src/common/errors.ts";
+import { escapeLines } from "../src/common/untrusted-text.ts";
 import type { Result } from "./checker/check-history.ts";
 import { checkRun, EXIT_CODES, type Judgement } from "./checker/check-run.ts";
 import { checkForeign } from "./checker/foreign/check-foreign.ts";
@@ -243,7 +245,8 @@ async function judgeForeignFile(
       throw new UsageError(`${file} is not a file. Give a history, such as Jepsen's history.edn.`);
     }
 
-    const text = readFileSync(file, "utf8");
+    const text = readWholeText(file);
+    checkNesting(text, file, 1);
     const kind = { model, format: format ?? formatOf(text) };
     const { broken, ...judged } = checkForeign(
       text,
@@ -332,7 +335,7 @@ async function judgeAll(
 }
 
 function print(text: string): void {
-  process.stdout.write(`${text}\n`);
+  process.stdout.write(`${escapeLines(text)}\n`);
 }
 
 await runTool(command, async (paths, options) => {

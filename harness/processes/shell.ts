@@ -2,13 +2,6 @@
 import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 
-/** Joins words to a line, quoted so that a POSIX shell splits it into the same words. */
-export function quoted(...words: readonly string[]): string {
-  return words
-    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
-    .join(" ");
-}
-
 /**
  * The command that runs containers: CONTAINER_ENGINE, or else podman, or else docker.
  * @throws UsageError if there is none

@@ -8,6 +8,7 @@ import { dirname, join, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { inCheckout } from "../checkout.ts";
 import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "./installed.ts";
 import {
@@ -18,7 +19,7 @@ import {
   type ServerKind,
   zoetropeLauncher,
 } from "./launch.ts";
-import { argsOf, containerEngine, quoted } from "./shell.ts";
+import { argsOf, containerEngine } from "./shell.ts";
 
 export interface System {
   /** For reports: "Apache ZooKeeper 3.9.3". */

@@ -5,9 +5,9 @@
  */
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
-import { quoted } from "../../harness/processes/shell.ts";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { compare } from "../availability/compare.ts";
 import { describeFigures, doubtsOf, figuresOf } from "../checker/run/figures.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";

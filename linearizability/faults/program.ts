@@ -6,6 +6,7 @@ import { createWriteStream } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { finished } from "node:stream/promises";
+import { stripVTControlCharacters } from "node:util";
 import { execa } from "execa";
 import type { Network } from "../../harness/processes/network/network.ts";
 import { type ClientRoutes, REAL_TIME } from "../../harness/processes/testbed.ts";
@@ -13,6 +14,7 @@ import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import type { ServerAddress } from "../../src/client/io.ts";
 import { messageOf } from "../../src/common/errors.ts";
+import { escapeLines } from "../../src/common/untrusted-text.ts";
 import type { Program } from "../history/format.ts";
 import type { ProgramFaults } from "../recording/program-faults.ts";
 import { ProgramRecorder, TLS_REFUSAL } from "../recording/program-recorder.ts";
@@ -202,7 +204,8 @@ export class ProgramLoad implements Workload, Disposable {
     const log = createWriteStream(join(directory, OUTPUT_FILE));
     child.all.pipe(log, { end: false });
     const output: string[] = [];
-    createInterface({ input: child.all }).on("line", (line) => {
+    createInterface({ input: child.all }).on("line", (raw) => {
+      const line = escapeLines(stripVTControlCharacters(raw));
       say(`program: ${line}`);
       if (line.trim() !== "" && output.push(line) > KEPT_LINES) output.shift();
     });

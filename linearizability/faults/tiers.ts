@@ -4,10 +4,11 @@
  * of operations and of leader changes, before its history counts as evidence.
  */
 
-import { argsOf, quoted } from "../../harness/processes/shell.ts";
+import { argsOf } from "../../harness/processes/shell.ts";
 import type { System } from "../../harness/processes/system.ts";
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { formatAddress } from "../../src/client/io.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";

@@ -8,9 +8,10 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { execa } from "execa";
-import { containerEngine, quoted } from "../../harness/processes/shell.ts";
+import { containerEngine } from "../../harness/processes/shell.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { messageOf } from "../../src/common/errors.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 
 /** One address of the connect string. Ids count from 1, in its order. */
 export interface Address {

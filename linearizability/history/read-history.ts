@@ -6,7 +6,8 @@
 
 import { statSync } from "node:fs";
 import { type Codec, decodeSync } from "effect/Schema";
-import { decodeAllFields, parseJson, readLines } from "../../src/cli/json-files.ts";
+import { decodeAllFields, parseJson } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 import { required } from "../../src/common/assert.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
 import { ErrorCode } from "../../src/common/protocol/error-codes.ts";

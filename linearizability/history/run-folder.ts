@@ -6,7 +6,8 @@
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { decodeJson, readJsonFile, readLines, writeJsonFile } from "../../src/cli/json-files.ts";
+import { decodeJson, readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
 import {
   FileSizes,

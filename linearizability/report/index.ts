@@ -5,6 +5,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { titleOf } from "../checker/findings/promises.ts";
 import { isRecordBroken, type Violation } from "../checker/findings/violation.ts";
@@ -108,7 +109,7 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
 
   const { lines } = explanation.minimal.proof;
   writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
-  return `npm run check:linearizability -- --black-box ${relative(process.cwd(), file) || file}`;
+  return `npm run check:linearizability -- --black-box ${quoted(relative(process.cwd(), file))}`;
 }
 
 /** The lines of `narrative.txt`. */

@@ -1,5 +1,13 @@
 /** Reads the recordings of a fault run (src/host/recording/format.ts). */
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  fstatSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  readSync,
+} from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { RECORDINGS } from "../../harness/processes/cluster.ts";
@@ -82,26 +90,43 @@ export function openRecording(file: string, cutOff: (sentence: string) => void) 
   return { header, turns: frames as Iterable<RecordedTurn> };
 }
 
+const CHUNK_BYTES = 2 ** 20;
+
 function* framesOf(file: string, cutOff: (sentence: string) => void): Generator<unknown> {
-  const bytes = readFileSync(file);
+  const descriptor = openSync(file, "r");
+  using _ = { [Symbol.dispose]: () => closeSync(descriptor) };
+  const { size } = fstatSync(descriptor);
+
+  // A recording may be larger than one read can be.
+  let chunk = Buffer.alloc(0);
+  let chunkAt = 0;
+  const read = (from: number, length: number): Buffer => {
+    if (from + length > chunkAt + chunk.length) {
+      chunk = Buffer.alloc(Math.min(Math.max(length, CHUNK_BYTES), size - from));
+      chunkAt = from;
+      readSync(descriptor, chunk, { position: from });
+    }
+    return chunk.subarray(from - chunkAt, from - chunkAt + length);
+  };
   const corrupt = (at: number) =>
     new UsageError(`${file} is corrupt: the checksum at offset ${at} is wrong. Repeat the run.`);
 
   let at = 0;
-  while (at + FRAME_HEAD_BYTES <= bytes.length) {
-    if (crc32(bytes.subarray(at, at + 4)) !== bytes.readUInt32BE(at + 4)) throw corrupt(at);
+  while (at + FRAME_HEAD_BYTES <= size) {
+    const head = read(at, FRAME_HEAD_BYTES);
+    if (crc32(head.subarray(0, 4)) !== head.readUInt32BE(4)) throw corrupt(at);
 
-    const end = at + FRAME_HEAD_BYTES + bytes.readUInt32BE(at);
-    if (end > bytes.length) break;
+    const length = head.readUInt32BE(0);
+    if (at + FRAME_HEAD_BYTES + length > size) break;
 
-    const value = bytes.subarray(at + FRAME_HEAD_BYTES, end);
-    if (crc32(value) !== bytes.readUInt32BE(at + 8)) throw corrupt(at);
+    const value = read(at + FRAME_HEAD_BYTES, length);
+    if (crc32(value) !== head.readUInt32BE(8)) throw corrupt(at);
 
     yield decodeValue(value);
-    at = end;
+    at += FRAME_HEAD_BYTES + length;
   }
 
-  if (at < bytes.length || at === 0) {
+  if (at < size || at === 0) {
     cutOff(
       `${file} is truncated at offset ${at}, in the middle of a turn. That is harmless if the ` +
         "process was killed while it wrote. Otherwise its later steps are missing.",

@@ -1,5 +1,6 @@
 /** What the faults of a run mean for the check of its steps. */
-import { readLines } from "../../src/cli/json-files.ts";
+
+import { readLines } from "../../src/cli/text-files.ts";
 import type { Fault, Line, RunManifest } from "../history/format.ts";
 import type { RunFolder } from "../history/run-folder.ts";
 import type { Cause } from "../server-rules/tolerated-errors.ts";

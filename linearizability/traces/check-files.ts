@@ -4,8 +4,8 @@
  */
 import { existsSync, statSync } from "node:fs";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { readLines } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 import { checkTraces } from "./check.ts";
 import { formatViolation, RULES } from "./violation.ts";
 

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
-import { readLines } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 import { connect } from "../../src/client/index.ts";
 import { checkTraces } from "./check.ts";
 

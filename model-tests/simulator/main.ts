@@ -11,7 +11,7 @@ import { join, relative } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
-import { argsOf, quoted } from "../../harness/processes/shell.ts";
+import { argsOf } from "../../harness/processes/shell.ts";
 import { TraceRecorder } from "../../linearizability/traces/recorder.ts";
 import {
   atLeast,
@@ -23,6 +23,7 @@ import {
 } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { BROKEN_OFF, Campaign, type Steering } from "./campaign.ts";
 import { INGREDIENTS, scheduleOf } from "./generate.ts";
 import { describeSchedule, Schedule } from "./schedule.ts";
@@ -341,7 +342,8 @@ async function explain(
       ? `There is no replay page: ${explained.stderr}`
       : `Replay page: ${shown}/replay.html`,
   );
-  console.log(`Replay: npm run check -- simulator --schedule ${shown}/schedule.json --verbose`);
+  const file = quoted(`${shown}/schedule.json`);
+  console.log(`Replay: npm run check -- simulator --schedule ${file} --verbose`);
   console.log("To keep it as a test, copy this schedule to model-tests/simulator/regressions.");
 }
 

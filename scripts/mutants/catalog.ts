@@ -9,7 +9,8 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { NEMESES, NONE } from "../../linearizability/nemeses/index.ts";
 import { WORKLOADS } from "../../linearizability/workloads/index.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { decodeJson, readJsonFile, readLines } from "../../src/cli/json-files.ts";
+import { decodeJson, readJsonFile } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 
 /** The schema of a string that is the name of one of these. */
 const nameIn = (all: readonly { readonly name: string }[]) =>

@@ -8,7 +8,8 @@
 import * as S from "effect/Schema";
 import { inCheckout } from "../../harness/checkout.ts";
 import { Schedule } from "../../model-tests/simulator/schedule.ts";
-import { decodeJson, readLines } from "../../src/cli/json-files.ts";
+import { decodeJson } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 
 const FILE = inCheckout("scripts/mutants/killing-schedules.jsonl");
 const Line = S.Struct({ mutant: S.String, schedule: Schedule });

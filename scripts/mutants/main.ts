@@ -17,6 +17,7 @@ import {
   runTool,
   UsageError,
 } from "../../src/cli/command-line.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { GROUPS, mutantsOf, type SourceMutant } from "./catalog.ts";
 import { killedBy } from "./checks.ts";
 import { MutantCheckout, validateMutant } from "./mutant-checkout.ts";
@@ -137,7 +138,7 @@ async function writeSample(file: string, { drawSeed, drawSize }: Options): Promi
   writeLines(file, sample);
 
   console.log(`${sample.length} of ${population} mutants are drawn. To run them:`);
-  console.log(`npm run check -- mutants ${file} --score results.jsonl`);
+  console.log(`npm run check -- mutants ${quoted(file)} --score results.jsonl`);
   return 0;
 }
 

@@ -6,7 +6,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import * as S from "effect/Schema";
 import { inCheckout } from "../../harness/checkout.ts";
 import { markdownTable, withGenerated } from "../../harness/doc-tables.ts";
-import { decodeJson, readLines } from "../../src/cli/json-files.ts";
+import { decodeJson } from "../../src/cli/json-files.ts";
+import { readLines } from "../../src/cli/text-files.ts";
 import { GROUPS, mutantsOf } from "./catalog.ts";
 
 export const TABLE_PAGE = "docs/evidence/mutants.md";

@@ -9,8 +9,8 @@ import { build } from "rolldown";
 import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
 import { EXPORTS } from "./entries.ts";
 
-/** A dependency that Jest could not load, so its code is included. */
-const ONLY_ESM = "hysnappy";
+/** The dependencies that Jest could not load, so their code is included. */
+const ONLY_ESM = ["hysnappy", "@exodus/bytes"];
 
 /**
  * With an export of this name, an ES module tells Node what `require` returns. Our modules use it
@@ -28,7 +28,8 @@ export async function writeCommonJs(): Promise<void> {
   await build({
     input: Object.values(EXPORTS).map(({ source }) => inCheckout(compiledFileOf(source))),
     platform: "node",
-    external: (id) => id !== ONLY_ESM && !/^(\.|\/|[A-Za-z]:\\)/.test(id),
+    external: (id) =>
+      !ONLY_ESM.some((name) => id.startsWith(name)) && !/^(\.|\/|[A-Za-z]:\\)/.test(id),
     treeshake: false,
     output: {
       format: "cjs",
@@ -46,10 +47,10 @@ export async function writeCommonJs(): Promise<void> {
   });
 
   // The included code must come with its licence.
-  copyFileSync(
-    inCheckout(`node_modules/${ONLY_ESM}/LICENSE`),
-    join(root, "_virtual", ONLY_ESM, "LICENSE"),
-  );
+  for (const name of ONLY_ESM) {
+    const licence = inCheckout(`node_modules/${name}/LICENSE`);
+    copyFileSync(licence, join(root, "_virtual", name, "LICENSE"));
+  }
 
   // Each declaration file must import files of its own module system.
   for (const file of readdirSync(root, { recursive: true, encoding: "utf8" })) {

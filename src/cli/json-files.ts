@@ -6,8 +6,7 @@
  * Servers and the client must not import this file, because loading effect is slow, and the npm
  * package does not depend on it.
  */
-import { closeSync, openSync, readFileSync, readSync, writeFileSync } from "node:fs";
-import { StringDecoder } from "node:string_decoder";
+import { writeFileSync } from "node:fs";
 import type { Codec } from "effect/Schema";
 import { decodeUnknownResult, encodeSync } from "effect/SchemaParser";
 import {
@@ -19,6 +18,7 @@ import {
 } from "jsonc-parser";
 import { FileFormatError } from "../common/errors.ts";
 import { fieldName, problemsOf } from "./schema-problems.ts";
+import { checkNesting, linesBefore, readWholeText } from "./text-files.ts";
 
 const FIRST_FIELD = { errors: "first", reportInput: true } as const;
 const ALL_FIELDS = { errors: "all", reportInput: true } as const;
@@ -28,7 +28,7 @@ const ALL_FIELDS = { errors: "all", reportInput: true } as const;
  * @throws FileFormatError, and errors of the file system
  */
 export function readJsonFile<A, I>(schema: Codec<A, I>, file: string): A {
-  return decodeJson(schema, readFileSync(file, "utf8"), file, 1);
+  return decodeJson(schema, readWholeText(file), file, 1);
 }
 
 /** Writes one JSON value. */
@@ -55,6 +55,7 @@ export function decodeJson<A, I>(schema: Codec<A, I>, text: string, file: string
  * @throws FileFormatError
  */
 export function parseJson(text: string, file: string, line: number): unknown {
+  checkNesting(text, file, line);
   try {
     return JSON.parse(text);
   } catch {
@@ -110,43 +111,4 @@ function offsetOf(text: string, path: JSONPath): number {
   const root = parseTree(text);
   if (root === undefined) return 0;
   return findNodeAtLocation(root, path)?.offset ?? offsetOf(text, path.slice(0, -1));
-}
-
-function linesBefore(text: string, offset: number): number {
-  return text.slice(0, offset).split("\n").length - 1;
-}
-
-const CHUNK_BYTES = 1 << 20;
-
-/**
- * Reads the lines of a file without loading all of it, since histories and traces have millions.
- * A killed writer leaves a last line without a line feed. `dropTorn` says whether to ignore it.
- */
-export function* readLines(
-  path: string,
-  { dropTorn }: { dropTorn?: (line: string) => boolean } = {},
-): Generator<string> {
-  const file = openSync(path, "r");
-  const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
-  const decoder = new StringDecoder("utf8");
-  let unfinishedLine = "";
-
-  try {
-    for (;;) {
-      const length = readSync(file, chunk, 0, CHUNK_BYTES, null);
-      if (length === 0) break;
-
-      const text = unfinishedLine + decoder.write(chunk.subarray(0, length));
-      let start = 0;
-      for (let end = text.indexOf("\n"); end >= 0; end = text.indexOf("\n", start)) {
-        yield text.slice(start, end);
-        start = end + 1;
-      }
-      unfinishedLine = text.slice(start);
-    }
-
-    if (unfinishedLine !== "" && !dropTorn?.(unfinishedLine)) yield unfinishedLine;
-  } finally {
-    closeSync(file);
-  }
 }

@@ -99,6 +99,9 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   help: ["show this text, or the options of a command", async () => helpCommand],
 };
 
+/** Scripts of package.json that people may take for commands. The package lacks their code. */
+const TOOLS_OF_A_CLONE = ["faults", "check:linearizability", "replay", "bench", "diagrams", "lab"];
+
 const summaries = Object.entries(COMMANDS).map(([name, [summary]]) => [name, summary]);
 
 // The arguments after the command's name are passed on untouched: `zoetrope cli` has zkCli's own
@@ -130,6 +133,12 @@ const helpCommand = runnable(
 /** Loads and runs the named command, and returns its exit code. Without a name, prints the help. */
 async function run(name: string | undefined, args: readonly string[]): Promise<number> {
   if (name === undefined) return program.help();
+  if (TOOLS_OF_A_CLONE.includes(name)) {
+    throw new UsageError(
+      `${name} is not a command of zoetrope. It needs a clone of Zoetrope's repository, in which ` +
+        `you run npm ci, and then: npm run ${name}`,
+    );
+  }
   if (!Object.hasOwn(COMMANDS, name)) {
     const meant = closestName(name, Object.keys(COMMANDS));
     const hint = meant === undefined ? "" : ` Did you mean ${meant}?`;

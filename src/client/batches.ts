@@ -103,6 +103,16 @@ export async function* multisOf(
   if (multi.length > 0) yield multi;
 }
 
+/** The header, the lengths of path, data and ACL, and the flags. */
+const CREATE_BYTES = 24;
+const TTL_BYTES = 8;
+
+/** The exact size of a create that is sent by itself. */
+export function createRequestBytes(op: TransactionOp & { type: "create" }, chroot: string): number {
+  const fixedBytes = CREATE_BYTES + (op.options?.ttlMs === undefined ? 0 : TTL_BYTES);
+  return fixedBytes + Buffer.byteLength(chroot) + bytesOf(op) - OP_BYTES;
+}
+
 function bytesOf(op: TransactionOp): number {
   let bytes = OP_BYTES + Buffer.byteLength(op.path);
   if ("data" in op) bytes += Buffer.byteLength(op.data ?? "");

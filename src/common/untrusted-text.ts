@@ -34,3 +34,10 @@ export function shorten(text: string, maxLength: number): string {
 
   return `${text.slice(0, maxLength)}… (${text.length} characters)`;
 }
+
+/** Joins words to a line, quoted so that a POSIX shell splits it into the same words. */
+export function quoted(...words: readonly string[]): string {
+  return words
+    .map((word) => (/^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", "'\\''")}'`))
+    .join(" ");
+}

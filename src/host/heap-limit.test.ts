@@ -1,7 +1,7 @@
 import { getHeapStatistics } from "node:v8";
 import { expect, test } from "vitest";
 import { heapLimitBytes } from "./heap-limit.ts";
-import { memoryLimitBytes } from "./host-facts.ts";
+import { memoryLimitBytes } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;
 const reportedBytes = getHeapStatistics().heap_size_limit;

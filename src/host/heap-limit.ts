@@ -1,6 +1,6 @@
 /** How much the JavaScript heap can hold before V8 ends the process. */
 import { getHeapStatistics } from "node:v8";
-import { memoryLimitBytes } from "./host-facts.ts";
+import { memoryLimitBytes } from "./memory-limit.ts";
 
 const MIB = 2 ** 20;
 

@@ -2,7 +2,7 @@
  * Information about the machine and the process, for the monitoring commands `envi`, `conf`, `dirs`
  * and `mntr`. The server does no I/O itself, so it gets these functions from its host.
  *
- * None of them throws, and none waits for a disk. What they read on request is in /proc.
+ * None of them throws, and none waits for a disk. What they read on request is in /proc and /sys.
  */
 import {
   arch,
@@ -12,13 +12,13 @@ import {
   type as osType,
   release,
   tmpdir,
-  totalmem,
   userInfo,
 } from "node:os";
 import { dirname } from "node:path";
 import type { HostFacts } from "../server/admin/view.ts";
 import { DataFilesListing } from "./disk/data-files.ts";
 import type { DiskDirs } from "./disk/disk.ts";
+import { memoryLimitBytes } from "./memory-limit.ts";
 import { countInProc, maxFileDescriptors, readOr, residentBytes } from "./process-figures.ts";
 
 /** @param askForTurn lets the server go on with an answer that has waited for a listing */
@@ -36,11 +36,6 @@ export function hostFacts(dirs: DiskDirs, askForTurn: () => void): HostFacts {
     maxFileDescriptors,
     memory: () => ({ usedBytes: residentBytes(), limitBytes: memoryLimitBytes() }),
   };
-}
-
-/** The memory of the machine, or the limit of the process's cgroup if that is lower. */
-export function memoryLimitBytes(): number {
-  return Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY);
 }
 
 /** Processor names as used by Java. */

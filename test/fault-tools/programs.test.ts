@@ -14,7 +14,6 @@ import {
   unless,
 } from "../../harness/processes/installed.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
-import { quoted } from "../../harness/processes/shell.ts";
 import { inSession } from "../../harness/processes/survey.ts";
 import { checkHistory } from "../../linearizability/checker/check-history.ts";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
@@ -22,6 +21,7 @@ import { programOf } from "../../linearizability/checker/run/other-evidence.ts";
 import { assertRobustVerdict } from "../../linearizability/checker/self-test/incomplete-records.ts";
 import { OPS } from "../../linearizability/history/operations.ts";
 import { newestRuns, openRun } from "../../linearizability/history/run-folder.ts";
+import { quoted } from "../../src/common/untrusted-text.ts";
 import { blocksOf } from "../guide/blocks.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-programs-"));

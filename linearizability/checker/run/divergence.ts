@@ -7,7 +7,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { greatest } from "d3-array";
-import { readLines } from "../../../src/cli/json-files.ts";
+import { readLines } from "../../../src/cli/text-files.ts";
 import { type RunManifest, serverFolder } from "../../history/format.ts";
 import type { History } from "../../history/history.ts";
 import { hex } from "../findings/describe.ts";

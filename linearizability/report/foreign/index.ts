@@ -5,6 +5,7 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
+import { quoted } from "../../../src/common/untrusted-text.ts";
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import { describeForeign } from "../../checker/foreign/describe.ts";
 import { printEdn } from "../../checker/foreign/edn.ts";
@@ -34,7 +35,7 @@ export async function writeForeignReport(
   writeFileSync(smallest, `${eventsOf(explanation.smallest, kind.format).join("\n")}\n`);
   const command =
     `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
-    relative(process.cwd(), smallest);
+    quoted(relative(process.cwd(), smallest));
   const narrative = [...explanation.narrative, `Check these operations alone: ${command}`];
 
   const page = join(folder, PAGE_FILE);

@@ -9,7 +9,6 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { serverPorts } from "../../../harness/processes/ports.ts";
-import { quoted } from "../../../harness/processes/shell.ts";
 import { SYSTEM_OPTIONS, type System, systemOf } from "../../../harness/processes/system.ts";
 import {
   atLeast,
@@ -19,6 +18,7 @@ import {
   runTool,
 } from "../../../src/cli/command-line.ts";
 import { formatTable } from "../../../src/cli/table.ts";
+import { quoted } from "../../../src/common/untrusted-text.ts";
 import { Random } from "../../../src/testing/random.ts";
 import { type Finding, SENTENCES } from "./judge.ts";
 import { STEP_NAMES, STEPS, type Step, Tour, walk } from "./paths.ts";

@@ -116,3 +116,32 @@ test("a deleted quota is restored if it is named", async () => {
   await applyChanges(await compareWithLive(tree, quota, zk), tree, zk);
   expect(await zk.getChildren(quota)).toEqual(["zookeeper_limits"]);
 });
+
+test("values that only just fitted their requests are restored", async () => {
+  await using ensemble = await TestEnsemble.start({ tree: { "/a": "" } });
+  await using zk = connect(ensemble.connectString);
+
+  // A create of these paths has 51 other bytes, and a setData has 24.
+  const values = {
+    "/a/c": Buffer.alloc(1_048_575 - 51, 1),
+    "/a/s": Buffer.alloc(1_048_575 - 24, 2),
+  };
+  await zk.create("/a/c", values["/a/c"], { acl: READ_ONLY });
+  await zk.create("/a/s");
+  const { mzxid } = await zk.setData("/a/s", values["/a/s"]);
+  const disk = ensemble.snapshot().disks[0]!;
+  const { tree } = (await directoryOfRunningServer(disk).treeAt(mzxid as Zxid)).database;
+
+  const restore = async () => {
+    await applyChanges(await compareWithLive(tree, "/a", zk), tree, zk);
+    for (const [path, value] of Object.entries(values)) {
+      expect((await zk.getData(path)).data!.equals(value), path).toBe(true);
+    }
+  };
+
+  for (const path of Object.keys(values)) await zk.delete(path);
+  await restore();
+
+  await zk.setData("/a/s", "changed");
+  await restore();
+});

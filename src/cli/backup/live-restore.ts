@@ -6,7 +6,13 @@
  *
  * The first step compares both trees, so an interrupted restore can simply be repeated.
  */
-import { forEachInBatches, mapInBatches, multisOf } from "../../client/batches.ts";
+import {
+  createRequestBytes,
+  DEFAULT_MAX_REQUEST_BYTES,
+  forEachInBatches,
+  mapInBatches,
+  multisOf,
+} from "../../client/batches.ts";
 import { NoAuth, NoNode } from "../../client/errors.ts";
 import type { CreateOptions, TransactionOp } from "../../client/operations.ts";
 import { childPath } from "../../client/paths.ts";
@@ -247,7 +253,7 @@ export async function applyChanges(
   }
 
   for await (const ops of multisOf(opsOf(changes, tree), limits)) {
-    await zk.multi(ops).catch(refuseOnNoAuth);
+    await apply(zk, ops, maxRequestBytes).catch(refuseOnNoAuth);
     count += ops.length;
     showProgress(describeProgress);
   }
@@ -258,6 +264,27 @@ export async function applyChanges(
     count++;
     showProgress(describeProgress);
   });
+}
+
+/** A value may only just have fitted the request that wrote it. So no multi is put around one. */
+async function apply(
+  zk: ZooKeeper,
+  ops: readonly TransactionOp[],
+  maxRequestBytes = DEFAULT_MAX_REQUEST_BYTES,
+): Promise<void> {
+  const sole = ops.length === 1 ? ops[0] : undefined;
+
+  if (sole?.type === "setData") {
+    await zk.setData(sole.path, sole.data);
+  } else if (sole?.type !== "create") {
+    await zk.multi(ops);
+  } else if (createRequestBytes(sole, zk.chroot) <= maxRequestBytes) {
+    await zk.create(sole.path, sole.data, sole.options);
+  } else {
+    // A setData has room for more data than a create.
+    await zk.create(sole.path, NO_DATA, sole.options);
+    await zk.setData(sole.path, sole.data!);
+  }
 }
 
 /** The ops that restore nodes, their data and their counters. */

@@ -1,20 +1,24 @@
 /**
  * Interprets the log of an Apache ZooKeeper 3.8 or 3.9 server for `zoetrope explain`, and reports
  * what it finds to a `LogRecord`. It understands the formats of ZooKeeper's own log4j and logback
- * configurations, with or without `[myid:1]`.
+ * configurations, with or without `[myid:1]`, and that of the ZooKeeper in Kafka's distribution.
  */
 import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import { SILENCE_REASON_PREFIX } from "../../common/incidents/incidents.ts";
 import type { LogRecord, Role } from "./log-record.ts";
 
-/**
- * `2026-12-18 10:00:01,123 [myid:1] - INFO [thread:Class@line] - message`. The groups are the time,
- * the server id, the thread and the message.
- */
-export const APACHE_LINE = new RegExp(
-  String.raw`(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}) (?:\[myid:(\d*)\] )?- ` +
-    String.raw`(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) +\[(.*?):[\w.$]+@(?:\d+|\?)\] - (.*)$`,
-);
+const TIME = String.raw`(?<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3})`;
+const LEVEL = "(?:TRACE|DEBUG|INFO|WARN|ERROR|FATAL) +";
+
+/** `2026-12-18 10:00:01,123 [myid:1] - INFO [thread:Class@line] - message`. */
+const OWN_LINE =
+  String.raw`${TIME} (?:\[myid:(?<myid>\d*)\] )?- ${LEVEL}` +
+  String.raw`\[(?<thread>.*?):[\w.$]+@(?:\d+|\?)\] - (?<message>.*)$`;
+
+/** `[2026-12-18 10:00:01,123] INFO message (org.apache.zookeeper.Class)`, without a thread. */
+const KAFKA_LINE = String.raw`\[${TIME}\] ${LEVEL}(?<message>.*) \(org\.apache\.zookeeper\.[\w.$]+\)$`;
+
+export const APACHE_LINE = new RegExp(`${OWN_LINE}|${KAFKA_LINE}`);
 
 /** Matches the messages that `ApacheLog` understands. Most say nothing about the ensemble. */
 export const APACHE_RELEVANT_MESSAGE = new RegExp(
@@ -125,7 +129,7 @@ export class ApacheLog {
       this.#severeError(atMs);
     } else if (message.startsWith("Have quorum of supporters")) {
       this.#quorumFormed(atMs, message);
-    } else if (thread.startsWith("LearnerHandler")) {
+    } else if (thread.startsWith("LearnerHandler") || /^(Follower|Observer) sid: /.test(message)) {
       this.#learnerMessage(atMs, thread, message);
     } else if (message.startsWith("Cannot open channel to ")) {
       this.#channelFailed(atMs, numberIn(/channel to (\d+)/));
@@ -211,7 +215,9 @@ export class ApacheLog {
 
     if (id !== undefined) {
       const sid = Number(id);
-      this.#learners.set(thread, { sid, isSilent: false });
+
+      // Without threads, a log does not say which learner has left. The learner's own log does.
+      if (thread !== "") this.#learners.set(thread, { sid, isSilent: false });
       this.#record.learnerJoined(atMs, sid);
       if (kind === "Follower") this.#record.addVoters(atMs, [sid]);
       return;

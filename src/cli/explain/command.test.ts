@@ -1,8 +1,9 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, afterEach, beforeEach, expect, test, vi } from "vitest";
+import { SAVED_AS } from "../../../harness/fixtures/saved-files.ts";
 import { explainCommand } from "./command.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-explain-"));
@@ -27,7 +28,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const HEADER =
   '[1,"server",{"format":1,"self":1,"standalone":false,"kind":"participant",' +
   '"forceSync":true,"beganMs":1000,"quorum":{"voters":[1,2,3]}}]\n';
-const file = (name: string, text: string): string => {
+const file = (name: string, text: string | Buffer): string => {
   writeFileSync(join(folder, name), text);
   return join(folder, name);
 };
@@ -168,4 +169,63 @@ test("damage and its repair are told", async () => {
   ]) {
     expect(out).toContain(words);
   }
+});
+
+/** The output for the logs of three servers, after a change of each file. */
+async function explained(set: string, change: (text: string, name: string) => string | Buffer) {
+  const files = [1, 2, 3].map((id) => {
+    const name = `${set}-${id}.log`;
+    const text = readFileSync(new URL(`fixtures/${name}`, import.meta.url), "utf8");
+    return file(name, change(text, name));
+  });
+
+  out = "";
+  expect(await explainCommand(files), error).toBe(0);
+  return out;
+}
+
+const prefixed =
+  (prefix: (number: number, name: string) => string) => (text: string, name: string) =>
+    text
+      .split("\n")
+      .map((line, at) => prefix(at + 1, name) + line)
+      .join("\n");
+const nanoseconds = (number: number) => `2027-01-07T10:00:00.${String(number).padStart(9, "0")}Z `;
+
+test.for([
+  ...SAVED_AS,
+  ["kubectl logs --timestamps", prefixed(nanoseconds)],
+  ["kubectl logs --prefix --timestamps", prefixed((at) => `[pod/zk-0/zk] ${nanoseconds(at)}`)],
+  ["grep -n", prefixed((number) => `${number}:`)],
+  ["grep -Hn", prefixed((number, name) => `${name}:${number}:`)],
+  ["cat -n", prefixed((number) => `${String(number).padStart(6)}\t`)],
+] as const)("logs with %s give the same report", async ([, change]) => {
+  for (const set of ["apache-outages", "apache-troubles", "zoetrope-outages"]) {
+    expect(await explained(set, change), set).toBe(await explained(set, (text) => text));
+  }
+});
+
+const inKafkasFormat = (text: string) =>
+  text.replace(
+    /^(\S+ \S+) (?:\[myid:\d*\] )?- (\w+) +\[.*?@\d+\] - (.*)$/gm,
+    "[$1] $2 $3 (org.apache.zookeeper.server.Some)",
+  );
+
+test("the logs of Kafka's ZooKeeper show the same outages, and no other cause", async () => {
+  const outagesIn = (report: string) => report.match(/^.*No leader for.*$/gm)!;
+  const expected = outagesIn(await explained("apache-outages", (text) => text));
+  const found = outagesIn(await explained("apache-outages", inKafkasFormat));
+
+  const withoutCause = (line: string) => line.split(": ")[0];
+  expect(found.map(withoutCause)).toEqual(expected.map(withoutCause));
+  expect(found.filter((line) => !line.includes("unknown"))).toEqual([expected[0], expected[3]]);
+});
+
+test("a part of Kafka's log that does not name its server is not taken for another's", async () => {
+  const line =
+    "[2027-01-07 10:00:00,123] INFO Peer state changed: following - broadcast " +
+    "(org.apache.zookeeper.server.quorum.QuorumPeer)";
+
+  expect(await explainCommand([file("rotated", line)])).toBe(2);
+  expect(error).toContain("does not say which member");
 });

@@ -7,8 +7,7 @@
  * input is a list of *incarnations*: runs of a server's process, from start to end.
  */
 
-import { createReadStream, writeFileSync } from "node:fs";
-import { createInterface } from "node:readline";
+import { writeFileSync } from "node:fs";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incarnation, IncarnationReader } from "../../common/incidents/incarnations.ts";
@@ -21,6 +20,7 @@ import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
 import { stdout } from "../output.ts";
 import { endProgress, showProgress } from "../progress-line.ts";
+import { readLines } from "../text-files.ts";
 import { joinLogs, LogReader, unexplainedOutagesOf } from "./log-reader.ts";
 import { decodeTraceLine } from "./trace-decoder.ts";
 
@@ -55,7 +55,7 @@ async function explain(
   const logs: LogReader[] = [];
   for (const file of files) {
     try {
-      const reader = await readTraceOrLog(file);
+      const reader = readTraceOrLog(file);
       if (reader instanceof LogReader) {
         logs.push(reader);
       } else {
@@ -122,17 +122,16 @@ const PER_PACKET_LINE = /^\[\d+,"(in|out|log|apply|ask|done|disk)"/;
 const TRACE_LINE = /^\[\d+,"/;
 
 /** Reads a file as a trace or as a log, depending on its first line. */
-async function readTraceOrLog(file: string): Promise<IncarnationReader | LogReader> {
-  const lines = createInterface({
-    input: createReadStream(file),
-    crlfDelay: Number.POSITIVE_INFINITY,
-  });
+function readTraceOrLog(file: string): IncarnationReader | LogReader {
+  // A log may quote any bytes.
+  const lines = readLines(file, { fatal: false }).flatMap((line) => line.trimEnd().split("\r"));
   let reader: IncarnationReader | LogReader | null = null;
   let lineNumber = 0;
   let tornLineError: unknown = null;
 
-  for await (const line of lines) {
+  for (const line of lines) {
     lineNumber++;
+    if (line === "") continue;
     showProgress(() => `Reading line ${lineNumber} of ${file}`);
 
     // A server that is killed may leave an incomplete line in its trace. That is no damage if the
@@ -156,6 +155,12 @@ async function readTraceOrLog(file: string): Promise<IncarnationReader | LogRead
 
   if (reader instanceof LogReader && !reader.isLog) {
     throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
+  }
+  if (reader instanceof LogReader && reader.hasUnknownMember) {
+    throw new Error(
+      "it does not say which member of the ensemble has written it. Give its log since its start " +
+        "as one file",
+    );
   }
   return reader ?? new LogReader();
 }

@@ -18,14 +18,17 @@ import { APACHE_LINE, APACHE_RELEVANT_MESSAGE, ApacheLog, silenceReason } from "
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
 import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
 
-/** The time of a log message, in either format. */
-const TIME = /\d{4}-\d\d-\d\d[ T]\d\d:\d\d:\d\d[.,]\d{3}/;
+/** The first line of a stack trace. */
+const EXCEPTION = /Exception|Error|Throwable/;
+
+/** What `grep -n` and `cat -n` put before a line, perhaps after the name of its file. */
+const LINE_NUMBER = /^\d+([:\t-]|$)|(?<=[:-])\d+[:-](?=\s|\[|$)/;
 
 /** Times of a container's or the system's log, which may stand before a line. */
 const OTHER_TIMES = /\d{4}-\d\d-\d\dT\S+|[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d/g;
 
-/** The source with which `zoetrope start` marks the lines of each server: "[2] ". */
-const START_COMMAND_PREFIX = /^\[(\d+)\] /;
+/** The source with which `zoetrope start` marks the lines of each server: "[2]". */
+const START_COMMAND_PREFIX = /^\[(\d+)\]/;
 
 /** Maximum number of sources that are told apart in one file. */
 const MAX_SOURCES = 100;
@@ -49,20 +52,22 @@ export class LogReader {
    */
   #previousLog: ApacheLog | null = null;
 
+  /** Whether Apache's messages are about roles, and no line has named their server. */
+  get hasUnknownMember(): boolean {
+    return [...this.records].some(
+      ([key, { incarnations }]) =>
+        key < 0 &&
+        this.apache.has(key) &&
+        incarnations.some(({ steps }) => steps.some(({ chart }) => chart === "peer")),
+    );
+  }
+
   readLine(line: string): void {
     const text = asText(line.startsWith('{"log":') ? unwrapDockerLine(line) : line);
 
-    // A line without a time continues the previous message. Only the first such line matters, which
-    // names the exception.
-    if (!TIME.test(text)) {
-      this.#previousLog?.readExceptionLine(text);
-      this.#previousLog = null;
-      return;
-    }
-    this.#previousLog = null;
-
     // Logs are long, so irrelevant lines are skipped cheaply. Zoetrope's times end with "Z".
-    if (this.isLog && !APACHE_RELEVANT_MESSAGE.test(text) && !text.includes("Z ")) return;
+    const mayMatter = APACHE_RELEVANT_MESSAGE.test(text) || text.includes("Z ");
+    if (this.isLog && this.#previousLog === null && !mayMatter) return;
 
     // A message may quote a client's text that looks like a line of the other format, so the match
     // that begins first counts.
@@ -72,12 +77,17 @@ export class LogReader {
       this.#readApacheLine(apache);
     } else if (zoetrope !== null) {
       this.#readZoetropeLine(zoetrope);
+    } else if (EXCEPTION.test(text)) {
+      // Of the lines that continue a message, only the one that names the exception matters.
+      this.#previousLog?.readExceptionLine(text);
+      this.#previousLog = null;
     }
   }
 
   #readApacheLine(line: RegExpExecArray): void {
     this.isLog = true;
-    const [, time = "", myid = "", thread = "", message = ""] = line;
+    this.#previousLog = null;
+    const { time = "", myid = "", thread = "", message = "" } = line.groups!;
 
     // Depending on the log's format, the id is in a field, in the thread's name or in a message.
     const id =
@@ -100,6 +110,7 @@ export class LogReader {
 
   #readZoetropeLine(line: RegExpExecArray): void {
     this.isLog = true;
+    this.#previousLog = null;
     const [, time = "", message = ""] = line;
 
     const source = sourceOf(line);
@@ -146,9 +157,9 @@ export class LogReader {
   }
 }
 
-/** The text before a line, such as a container's name, without times. */
+/** The text before a line, such as a container's name, without times and line numbers. */
 function sourceOf({ input, index }: RegExpExecArray): string {
-  return index === 0 ? "" : input.slice(0, index).replace(OTHER_TIMES, "");
+  return input.slice(0, index).replace(OTHER_TIMES, "").trim().replace(LINE_NUMBER, "").trim();
 }
 
 /** Docker stores each line as JSON: `{"log":"…\n","stream":"stdout","time":"…"}`. */

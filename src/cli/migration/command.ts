@@ -6,7 +6,7 @@
 
 import { existsSync } from "node:fs";
 import { BadArguments } from "../../client/errors.ts";
-import { escapeLines } from "../../common/untrusted-text.ts";
+import { escapeLines, quoted } from "../../common/untrusted-text.ts";
 import { commandLine, runnable, UsageError } from "../command-line.ts";
 import { stdout } from "../output.ts";
 import { formatTable } from "../table.ts";
@@ -157,7 +157,10 @@ function instructions(to: Software, file: string | null, servers: string): strin
     to === "Zoetrope"
       ? [
           ["zkServer.sh stop", "# or systemctl stop zookeeper"],
-          [`zoetrope server ${config}`, "# the same zoo.cfg and data directory, as the same user"],
+          [
+            quoted("zoetrope", "server", config),
+            "# the same zoo.cfg and data directory, as the same user",
+          ],
         ]
       : [
           ["systemctl stop zoetrope", "# or SIGTERM to its process"],

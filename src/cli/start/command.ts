@@ -17,6 +17,7 @@ import { lockDirectories } from "../../host/disk/directory-lock.ts";
 import { StartError } from "../../host/start-error.ts";
 import { runnable, UsageError } from "../command-line.ts";
 import { modeOf } from "../four-letter-query.ts";
+import { ownCommand } from "../own-command.ts";
 import {
   type EnsemblePlan,
   HOST,
@@ -144,7 +145,7 @@ class Ensemble {
       const configFile = relative(process.cwd(), join(directory, "zoo.cfg"));
       say(
         `Server ${id} has ended (exit code ${end.code}); ${running}. Start it again with: ` +
-          `bin/zoetrope server ${configFile}`,
+          ownCommand("server", configFile),
       );
     }
   }
@@ -271,12 +272,14 @@ function instructions(plan: EnsemblePlan): string {
     `Watch it: http://${first}/${others.length === 0 ? "" : `?with=${others.join(",")}`}`,
     `/commands, /metrics and /readyz of each server: ${adminUrls}`,
     "Connect with any ZooKeeper client:",
-    `  bin/zoetrope cli -server ${connectString}`,
+    `  ${ownCommand()} cli -server ${connectString}`,
     `  zkCli.sh -server ${connectString}`,
     `  kazoo: KazooClient(hosts="${connectString}")`,
     "See the state of each server:",
-    `  bin/zoetrope status ${connectString} --admin ${adminAddresses.join(",")}`,
-    ...(others.length === 0 ? [] : ["Choose the leader:", `  bin/zoetrope lead 1 ${leadOptions}`]),
+    `  ${ownCommand()} status ${connectString} --admin ${adminAddresses.join(",")}`,
+    ...(others.length === 0
+      ? []
+      : ["Choose the leader:", `  ${ownCommand()} lead 1 ${leadOptions}`]),
     "Ctrl-C stops it; the data is kept for the next start.",
   ].join("\n");
 }

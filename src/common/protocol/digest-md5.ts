@@ -95,6 +95,13 @@ export function answerChallenge(
   };
 }
 
+/** Turns a name or a password into the bytes that are hashed. */
+export type Encode = (text: string) => Buffer;
+
+/** Like Java, this chooses for each text by itself: ISO 8859-1 if that has all its characters. */
+export const encodeByRfc: Encode = (text) =>
+  Buffer.from(text, /[\u0100-\uffff]/.test(text) ? "utf8" : "latin1");
+
 /**
  * Computes `response` (with the method AUTHENTICATE) or `rspauth` (with the empty method) as 32 hex
  * digits. A1 and A2 are the names of RFC 2831, section 2.1.2.1.
@@ -104,12 +111,12 @@ export function digestResponse(
   password: string,
   method: "AUTHENTICATE" | "",
   md5: Md5,
-  encoding: BufferEncoding = "utf8",
+  encode: Encode = encodeByRfc,
 ): string {
   const { username, realm, nonce, cnonce, nc, qop, uri, authzid } = fields;
   const hexMd5 = (bytes: Uint8Array | string) => md5(Buffer.from(bytes as string)).toString("hex");
 
-  const secret = md5(Buffer.from(`${username}:${realm}:${password}`, encoding));
+  const secret = md5(Buffer.concat([username, ":", realm, ":", password].map((it) => encode(it))));
   const authzidSuffix = authzid === null ? "" : `:${authzid}`;
   const a1 = Buffer.concat([secret, Buffer.from(`:${nonce}:${cnonce}${authzidSuffix}`)]);
   const a2 = `${method}:${uri}`;

@@ -16,6 +16,7 @@ import {
   refuseUnsupportedProtection,
 } from "../../server/config/security/protection.ts";
 import type { MutableSettings } from "../../server/config/settings.ts";
+import { decodeText } from "../disk/text.ts";
 import { StartError } from "../start-error.ts";
 import { hostMismatch } from "../tls/host-names.ts";
 import { LiveContext } from "../tls/live-context.ts";
@@ -153,7 +154,7 @@ function credentialsIn(
 
 function read(file: string): string {
   try {
-    return readFileSync(file, "utf8");
+    return decodeText(readFileSync(file));
   } catch (error) {
     throw new StartError("UNREADABLE", `Cannot read ${file}: ${(error as Error).message}.`, {
       cause: error,

@@ -1,40 +1,25 @@
 /** Rereads the keytab (the file with a server's Kerberos keys), so that keys can be rotated. */
-import { readFile } from "node:fs/promises";
 import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../common/io/environment.ts";
 import { type Keytab, readKeytab } from "../../server/config/security/keytab.ts";
-
-const POLL_INTERVAL_MS = 1000;
+import { type Contents, contentOf, pollFiles } from "../disk/side-files.ts";
 
 /**
  * Replaces the keys in `keytab` whenever its file changes.
  * @returns a function that stops the watching
  */
-export function watchKeytab(
-  keytab: Keytab,
-  logger: Logger,
-  intervalMs = POLL_INTERVAL_MS,
-): () => void {
-  let isStopped = false;
-  const timer = setTimeout(async () => {
-    await reload(keytab, logger);
-    if (!isStopped) timer.refresh();
-  }, intervalMs).unref();
-
-  return () => {
-    isStopped = true;
-    clearTimeout(timer);
-  };
+export function watchKeytab(keytab: Keytab, logger: Logger, intervalMs?: number): () => void {
+  return pollFiles([keytab.file], (contents) => reload(keytab, contents, logger), intervalMs);
 }
 
 /**
  * The file is small, so its content is compared with the keys in use. Comparing modification times
  * would miss a change between the start of the server and the first poll.
  */
-async function reload(keytab: Keytab, logger: Logger): Promise<void> {
+function reload(keytab: Keytab, contents: Contents, logger: Logger): void {
   const { file } = keytab;
   try {
-    const keys = readKeytab(await readFile(file));
+    const keys = readKeytab(contentOf(contents, file));
     if (keytab.problem === null && isDeepStrictEqual(keys, keytab.keys)) return;
 
     keytab.keys = keys;

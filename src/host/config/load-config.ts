@@ -21,8 +21,9 @@ import type { TlsSettings } from "../../server/config/settings.ts";
 import { makeDirectory } from "../disk/directories.ts";
 import { SERVER_MODES } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
+import { decodeText } from "../disk/text.ts";
 import { heapLimitBytes } from "../heap-limit.ts";
-import { memoryLimitBytes } from "../host-facts.ts";
+import { memoryLimitBytes } from "../memory-limit.ts";
 import { codeOf, reason, StartError } from "../start-error.ts";
 import { checkDataLocation } from "./data-location.ts";
 
@@ -153,7 +154,8 @@ function availableMemory(): Memory {
  */
 export function readText(file: string, what: string, encoding: "utf8" | "latin1" = "utf8"): string {
   try {
-    return readFileSync(file, encoding);
+    const bytes = readFileSync(file);
+    return encoding === "utf8" ? decodeText(bytes) : bytes.toString(encoding);
   } catch (error) {
     throw new StartError(codeOf(error), `Cannot read the ${what} ${file}: ${reason(error)}.`, {
       cause: error,

@@ -37,6 +37,7 @@ import { escapedValue } from "../../server/config/properties.ts";
 import type { ConfigurationHistory } from "../../server/replication/membership/ensemble-membership.ts";
 import { diskDirs } from "../disk/disk.ts";
 import { readIfThere, replaceFile } from "../disk/files.ts";
+import { withoutUtf16 } from "../disk/text.ts";
 import { StartError } from "../start-error.ts";
 
 /**
@@ -175,7 +176,8 @@ export class MembershipFiles {
     if (ownLine === undefined) return false;
 
     const dynamicFile = `${file}.dynamic.${version}`;
-    const [bytes, permissions] = await Promise.all([readFile(file), stat(file)]);
+    const bytes = withoutUtf16(await readFile(file));
+    const permissions = await stat(file);
 
     // Latin-1 has a character for each byte, so the lines that stay keep their bytes.
     const before = bytes.toString("latin1");

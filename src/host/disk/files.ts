@@ -7,6 +7,7 @@ import { chmod, chown, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { codeOf, reason, StartError } from "../start-error.ts";
 import { syncDirectory } from "./directories.ts";
+import { decodeText } from "./text.ts";
 
 /**
  * Replaces a file atomically and durably.
@@ -69,7 +70,7 @@ export function rejectsChmod(error: unknown): boolean {
  */
 export function readIfThere(file: string): string | null {
   try {
-    return readFileSync(file, "utf8");
+    return decodeText(readFileSync(file));
   } catch (error) {
     if (codeOf(error) === "ENOENT") return null;
     throw new StartError(codeOf(error), `Cannot read ${file}: ${reason(error)}.`, { cause: error });

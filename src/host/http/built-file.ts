@@ -1,6 +1,6 @@
 /** Reads the web pages that the build bundles into `build/web`, such as the AdminServer's. */
-import { readFile } from "node:fs/promises";
 import { isErrno } from "../disk/directory-listing.ts";
+import { readSideFile } from "../disk/side-files.ts";
 
 const PAGES = new URL(pathToPages(import.meta.url), import.meta.url);
 
@@ -12,7 +12,7 @@ function pathToPages(moduleUrl: string): string {
 
 /** The content of a page that the build has created; null if it does not exist. */
 export function builtFile(name: string): Promise<Buffer | null> {
-  return readFile(new URL(name, PAGES)).catch((error: unknown) => {
+  return readSideFile(new URL(name, PAGES)).catch((error: unknown) => {
     if (!isErrno(error, "ENOENT")) throw error;
     return null;
   });

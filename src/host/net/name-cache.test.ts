@@ -58,13 +58,13 @@ test.for(LOOKUP_FAILURES)("after %s, a name is looked up again", async (code) =>
   }
 });
 
-test("a name that no longer exists is forgotten", async () => {
+test("ENOTFOUND, which may hide a failure of DNS, leaves the last address in use", async () => {
   const { questions, ask, answer } = nameService();
   void ask();
   answer("10.0.0.1");
   const gone = ask();
   questions.shift()!(systemError("ENOTFOUND", "getaddrinfo"), []);
-  expect(await gone).toBe("ENOTFOUND");
+  expect(await gone).toBe("10.0.0.1");
 });
 
 test("the IPv4 address of a name is tried first, as by Java", () => {

@@ -2,6 +2,9 @@
  * Resolves the host names of other servers, so that an ensemble survives an outage of DNS: if a
  * lookup fails or takes long, the last known addresses are used. A lookup of the system cannot be
  * cancelled and occupies a thread, so only one runs for each name at a time.
+ *
+ * ENOTFOUND is a failure like any other. It does not show that the name is gone: glibc reports the
+ * answer of the last service in nsswitch.conf, such as myhostname, also after a SERVFAIL of DNS.
  */
 import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
@@ -63,9 +66,6 @@ export function cachingLookup(resolve: Resolve = askSystem): LookupFunction {
           host,
           addresses.toSorted((a, b) => a.family - b.family),
         );
-      } else if (error.code === "ENOTFOUND") {
-        // DNS works, and says that the name is gone. Another machine may get its address.
-        known.delete(host);
       }
 
       for (const caller of [...callers]) caller(error);

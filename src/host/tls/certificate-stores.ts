@@ -7,6 +7,7 @@
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../server/config/settings.ts";
+import { decodeText } from "../disk/text.ts";
 import { StartError } from "../start-error.ts";
 import { identitiesInJks, isJks, trustedInJks } from "./jks.ts";
 import { trustAnchorsOf } from "./peer-certificate.ts";
@@ -23,8 +24,8 @@ import {
 
 export interface Certificates {
   readonly options: SecureContextOptions;
-  /** All files that were read; if one of them changes, all are read again. */
-  readonly files: readonly string[];
+  /** The content of all files that were read. */
+  readonly files: ReadonlyMap<string, Buffer>;
 }
 
 /** Prefix of the settings in messages. */
@@ -81,19 +82,19 @@ export function readCertificates(
   settings: TlsSettings,
   prefix: TlsPrefix,
   role: TlsRole = "server",
+  readFile: (file: string) => Buffer = readFileSync,
 ): Certificates {
-  const files: string[] = [];
+  const files = new Map<string, Buffer>();
   const read: ReadStore = (file, key) => {
-    files.push(file);
     try {
-      return readFileSync(file);
+      return files.getOrInsertComputed(file, () => readFile(file));
     } catch (error) {
       throw unusable(file, key, (error as Error).message, error);
     }
   };
   const passwordOf = ({ setting, password, passwordPath }: Store): string | null => {
     if (passwordPath === null) return password;
-    const text = read(passwordPath, `${setting}.passwordPath`).toString("utf8");
+    const text = decodeText(read(passwordPath, `${setting}.passwordPath`));
     return text.replace(/\r?\n$/, "");
   };
 

@@ -3,31 +3,19 @@
  * kept up to date, so that certificates can be renewed without a restart. When their files change,
  * new connections use the new certificates; existing connections are not affected.
  */
-import { unwatchFile, watchFile } from "node:fs";
 import type { SecureContext, SecureContextOptions, Server } from "node:tls";
+import { isDeepStrictEqual } from "node:util";
 import type { Logger } from "../../common/io/environment.ts";
 import { PROTOCOLS } from "../../server/config/keys/tls-keys.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
+import { type Contents, contentOf, pollFiles } from "../disk/side-files.ts";
 import { StartError } from "../start-error.ts";
 import { readCertificates, type TlsPrefix } from "./certificate-stores.ts";
 import { renewalTimeOf, trustAnchorsOf } from "./peer-certificate.ts";
 import { withStandIns } from "./stand-ins.ts";
 import type { TlsRole } from "./x509.ts";
 
-/**
- * Files are polled instead of watched: Kubernetes updates a secret by changing a link beside it
- * (`..data`), which a watcher of the file does not notice.
- */
 const POLL_INTERVAL_MS = 1000;
-
-/**
- * Delay in ms before changed files are read, since key and certificate are often written one after
- * the other.
- */
-const SETTLE_MS = 300;
-
-/** Delay in ms before files that could not be read are tried again. */
-const RETRY_MS = 10_000;
 
 const DAY_MS = 86_400_000;
 /** A certificate that expires sooner causes a warning. */
@@ -50,8 +38,10 @@ export class LiveContext {
   /** The TLS servers that get the new certificates after a change. */
   readonly #servers: Server[] = [];
 
-  #watchedFiles: readonly string[] = [];
-  #reloadTimer: NodeJS.Timeout | undefined;
+  /** The content of the files at the last attempt to use them, and at the last poll. */
+  #tried: Contents = new Map();
+  #polled: Contents = new Map();
+  readonly #stopPolling: () => void;
 
   /** When the next trusted authority is about to expire, in ms since 1970. */
   #renewalTimeMs = Number.POSITIVE_INFINITY;
@@ -68,6 +58,9 @@ export class LiveContext {
     this.#logger = logger;
     this.options = this.#read();
     this.handshakeOptions = withStandIns(this.options);
+
+    const files = [...this.#tried.keys()];
+    this.#stopPolling = pollFiles(files, (contents) => this.#found(contents), POLL_INTERVAL_MS);
 
     // The time is polled, because a timer would not notice that the clock has been set.
     this.#renewalPoll = setInterval(() => this.#renewAuthorities(), POLL_INTERVAL_MS).unref();
@@ -91,30 +84,23 @@ export class LiveContext {
 
   close(): void {
     clearInterval(this.#renewalPoll);
-    clearTimeout(this.#reloadTimer);
-    for (const file of this.#watchedFiles) unwatchFile(file, this.#changed);
-    this.#watchedFiles = [];
+    this.#stopPolling();
   }
 
-  readonly #changed = (): void => this.#reloadAfter(SETTLE_MS);
+  /** A key and its certificate are often written one after the other, so a change must last. */
+  #found(contents: Contents): void {
+    const hasSettled = isDeepStrictEqual(contents, this.#polled);
+    this.#polled = contents;
+    if (!hasSettled || isDeepStrictEqual(contents, this.#tried)) return;
 
-  #reloadAfter(delayMs: number): void {
-    clearTimeout(this.#reloadTimer);
-    this.#reloadTimer = setTimeout(() => this.#reload(), delayMs).unref();
-  }
-
-  #reload(): void {
+    this.#tried = contents;
     try {
-      this.#use(this.#read());
+      this.#use(this.#read((file) => contentOf(contents, file)));
     } catch (error) {
       const message =
         `The key store or trust store of the settings ${this.#prefix}* has changed and ` +
         "cannot be used; the previous certificates stay in use";
       this.#logger({ level: "warn", message, data: { error: (error as Error).message } });
-
-      // A failed system call may succeed later, although no file changes again.
-      const cause = (error as Error).cause as NodeJS.ErrnoException | undefined;
-      if (cause?.syscall !== undefined) this.#reloadAfter(RETRY_MS);
       return;
     }
 
@@ -144,9 +130,9 @@ export class LiveContext {
     this.#logger({ level: "warn", message });
   }
 
-  /** Reads and checks the files, and watches them from now on. */
-  #read(): SecureContextOptions {
-    const { options, files } = readCertificates(this.#settings, this.#prefix, this.#role);
+  /** Reads and checks the files. */
+  #read(readFile?: (file: string) => Buffer): SecureContextOptions {
+    const { options, files } = readCertificates(this.#settings, this.#prefix, this.#role, readFile);
 
     const { SSL_OP_NO_TICKET, SSL_OP_NO_RENEGOTIATION } =
       process.getBuiltinModule("node:crypto").constants;
@@ -176,18 +162,9 @@ export class LiveContext {
       );
     }
 
-    this.#watch(files);
+    this.#tried = files;
     this.#renewalTimeMs = renewalTimeOf((options.ca ?? []) as readonly string[]);
     return complete;
-  }
-
-  #watch(files: readonly string[]): void {
-    for (const file of files) {
-      if (!this.#watchedFiles.includes(file)) {
-        watchFile(file, { interval: POLL_INTERVAL_MS, persistent: false }, this.#changed);
-      }
-    }
-    this.#watchedFiles = files;
   }
 
   #warnOfExpiry(certificate: Buffer | null): void {

@@ -4,6 +4,8 @@ import {
   type DigestFields,
   type DigestTarget,
   digestResponse,
+  type Encode,
+  encodeByRfc,
   parseDirectives,
   writeChallenge,
 } from "../../common/protocol/digest-md5.ts";
@@ -115,12 +117,8 @@ export class DigestMd5Login implements AuthExchange {
    * requires ISO 8859-1 for names and passwords that can be represented in it, but not every client
    * follows that.
    */
-  #encodingThatFits(
-    fields: DigestFields,
-    password: string,
-    response: string,
-  ): BufferEncoding | null {
-    for (const encoding of ["utf8", "latin1"] as const) {
+  #encodingThatFits(fields: DigestFields, password: string, response: string): Encode | null {
+    for (const encoding of [encodeByRfc, (text: string) => Buffer.from(text)]) {
       const expected = digestResponse(fields, password, "AUTHENTICATE", this.#md5, encoding);
       if (isSame(response, expected)) return encoding;
     }

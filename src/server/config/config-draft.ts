@@ -9,7 +9,13 @@ import { ConfigError, type Place, placeText } from "./config-error.ts";
 import { isApacheOnly, ruleFor } from "./keys/config-keys.ts";
 import type { KeyRule } from "./keys/key-rule.ts";
 import { similarKey } from "./keys/similar-key.ts";
-import { lastValueOf, parseProperties, type SettingEntry } from "./properties.ts";
+import {
+  BAD_ENCODING,
+  isMisdecoded,
+  lastValueOf,
+  parseProperties,
+  type SettingEntry,
+} from "./properties.ts";
 import {
   refuseMisplacedProtection,
   refuseSwallowedProtection,
@@ -104,6 +110,12 @@ export class ConfigDraft {
     const earlierLine = this.#lines.get(key);
     if (earlierLine !== undefined) this.warnings.push(repeatedKeyWarning(place, key, earlierLine));
     this.#lines.set(key, line);
+
+    // Such a directory may have data already, which host/config/data-location.ts finds out.
+    const isDirectory = key === "dataDir" || key === "dataLogDir";
+    if (!isDirectory && isMisdecoded(key + value)) {
+      throw new ConfigError(place, key, "…", "text in UTF-8", `${BAD_ENCODING}.`);
+    }
 
     refuseSwallowedProtection(place, key, value);
 

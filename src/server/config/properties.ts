@@ -25,13 +25,16 @@ export function parseProperties(text: string): PropertyEntry[] {
     const line = index + 1;
 
     // No key begins with a space of any kind, so this also drops a byte order mark.
-    let logical = lines[index]!.trimStart();
-    if (logical === "" || logical.startsWith("#") || logical.startsWith("!")) continue;
+    let part = lines[index]!.trimStart();
+    if (part === "" || part.startsWith("#") || part.startsWith("!")) continue;
 
-    while (endsWithContinuation(logical) && index + 1 < lines.length) {
+    let logical = "";
+    while (endsWithContinuation(part) && index + 1 < lines.length) {
       index++;
-      logical = logical.slice(0, -1) + lines[index]!.replace(/^[ \t\f]+/, "");
+      logical += part.slice(0, -1);
+      part = lines[index]!.replace(/^[ \t\f]+/, "");
     }
+    logical += part;
 
     const keyEnd = endOfKey(logical);
     const value = logical.slice(keyEnd).replace(/^[ \t\f]*[=:]?[ \t\f]*/, "");
@@ -43,6 +46,17 @@ export function parseProperties(text: string): PropertyEntry[] {
   }
 
   return entries;
+}
+
+/** What is wrong with a text for which `isMisdecoded` is true. */
+export const BAD_ENCODING = "this line is not valid UTF-8. Save the file as UTF-8";
+
+/**
+ * Whether a text was in another encoding than it was read in. Passwords that differ would then be
+ * equal. A NUL results from UTF-16 without a byte order mark.
+ */
+export function isMisdecoded(text: string): boolean {
+  return text.includes("\ufffd") || text.includes("\0");
 }
 
 /** The value of the last line that sets this key. */

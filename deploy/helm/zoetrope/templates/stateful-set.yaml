@@ -124,7 +124,8 @@ spec:
                 {{- include "zoetrope.members" . | trim | nindent 16 }}
             - name: ZOO_CFG_EXTRA
               value: >-
-                {{- include "zoetrope.settings" . | nindent 16 }}
+                {{- /* Kubernetes expands $(NAME) in a variable, and turns $$ into $. */}}
+                {{- include "zoetrope.settings" . | replace "$" "$$" | nindent 16 }}
             {{- if eq .Values.logFormat "json" }}
             - { name: ZOETROPE_LOG_FORMAT, value: json }
             {{- end }}

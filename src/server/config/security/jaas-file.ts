@@ -7,6 +7,7 @@
  *       org.apache.zookeeper.server.auth.DigestLoginModule required user_alice="secret";
  *     };
  */
+import { BAD_ENCODING, isMisdecoded } from "../properties.ts";
 
 /** One entry of a section. */
 export interface LoginModule {
@@ -148,7 +149,9 @@ function tokensOf(text: string): Token[] {
   let line = 1;
 
   for (const [all, quoted, word, sign, wrong] of text.matchAll(LEXEME)) {
-    if (quoted !== undefined) {
+    if (isMisdecoded(quoted ?? word ?? wrong ?? "")) {
+      throw new JaasError(`line ${line}: ${BAD_ENCODING}`);
+    } else if (quoted !== undefined) {
       tokens.push({ text: unescaped(quoted.slice(1, -1)), kind: "quoted", line });
     } else if (word !== undefined) {
       tokens.push({ text: word, kind: "word", line });

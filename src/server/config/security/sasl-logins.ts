@@ -5,7 +5,7 @@
  */
 
 import { ConfigError, type Place } from "../config-error.ts";
-import { parseProperties, type ReadFile } from "../properties.ts";
+import { BAD_ENCODING, isMisdecoded, parseProperties, type ReadFile } from "../properties.ts";
 import type { Settings } from "../settings.ts";
 import { JaasError, type LoginModule, parseJaasFile } from "./jaas-file.ts";
 import { type KerberosLogin, readKerberosLogin } from "./kerberos-login.ts";
@@ -61,7 +61,11 @@ export function readSaslLogins(
   }
 
   if (saslUsersFile !== null) {
-    for (const { key, value } of parseProperties(readFile(saslUsersFile, "list of SASL users"))) {
+    const text = readFile(saslUsersFile, "list of SASL users");
+    for (const { key, value, line } of parseProperties(text)) {
+      if (isMisdecoded(key + value)) {
+        throw new ConfigError({ file: saslUsersFile, line }, key, "…", "UTF-8", `${BAD_ENCODING}.`);
+      }
       users.set(key, value);
     }
   }
