@@ -7,7 +7,8 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import type { SuspicionEvent } from "../../../spec/suspicion/suspicion.machine.ts";
 import type { LogMessage } from "../../../src/common/io/environment.ts";
 import { ServerCounters } from "../../../src/common/telemetry/counters.ts";
-import { Suspicion, type SuspicionOptions } from "../../../src/server/replication/suspicion.ts";
+import { Suspicion } from "../../../src/server/replication/failure-detection/suspicion.ts";
+import type { SuspicionOptions } from "../../../src/server/replication/failure-detection/suspicion-options.ts";
 import { listedIn } from "../pair-graph.ts";
 import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
 

@@ -134,7 +134,8 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/replication/links/plausibility-checks.ts": [BAD_PEER],
   "src/server/replication/replica/replica.ts": [BAD_PEER],
   "src/server/replication/services/role-services.ts": ["A default that a real server replaces."],
-  "src/server/replication/suspicion.ts": [LATER_EPOCH, MEMORY],
+  "src/server/replication/failure-detection/suspicion-effects.ts": [LATER_EPOCH],
+  "src/server/replication/failure-detection/disk-watch.ts": [MEMORY],
   "src/server/requests/client-service.ts": [
     MEMORY,
     LONG_STOP,

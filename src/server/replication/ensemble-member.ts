@@ -38,6 +38,8 @@ import {
   type ElectionPortOptions,
 } from "./election/election-port.ts";
 import { ElectionRole } from "./election/election-role.ts";
+import { Suspicion } from "./failure-detection/suspicion.ts";
+import { beatMsOf } from "./failure-detection/suspicion-options.ts";
 import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
 import type { LeaderClients, LeaderServices } from "./leader/leader-services.ts";
@@ -55,7 +57,6 @@ import type { Replica } from "./replica/replica.ts";
 import { OwnHistory } from "./services/own-history.ts";
 import type { PeerChart } from "./services/peer-chart.ts";
 import type { ElectionServices, RoleLinks, RoleServices } from "./services/role-services.ts";
-import { beatMsOf, Suspicion } from "./suspicion.ts";
 
 export interface EnsembleMemberOptions {
   readonly config: ServerConfig;

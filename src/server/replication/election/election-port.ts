@@ -21,7 +21,6 @@ import {
 import type { MessageLog } from "../../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import { FailureDetector } from "../failure-detection/failure-detector.ts";
 import { implausibleVote } from "../links/plausibility-checks.ts";
 import type { EnsembleIdentity } from "../membership/ensemble-identity.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
@@ -30,6 +29,7 @@ import type { OwnHistory } from "../services/own-history.ts";
 import type { RoleNotifications } from "../services/role-services.ts";
 import { ElectionChannels } from "./election-channels.ts";
 import type { ElectionRole } from "./election-role.ts";
+import { FailureDetector } from "./failure-detector.ts";
 
 /**
  * Passes a vote that has arrived to the election.
