@@ -304,8 +304,8 @@ test("a candidate need not vote itself if all others vote for it", () => {
   expect(one.chart.matches("settled")).toBe(true);
 });
 
-// This server used to wait for initLimit (10 s), because the others learned of server 3 a moment
-// after it had decided.
+// If the others learn of server 3 a moment after this server has decided, it must not wait for
+// initLimit.
 test("an elected leader starts a new election when a quorum votes for another server", () => {
   const two = election({ self: 2 });
   two.look();

@@ -81,7 +81,7 @@ const underIssuer = (ofIssuer: Oddity, ofPeer: Oddity): ChainCase => ({
   ],
 });
 
-/** Combinations that are rare among the generated cases, and that were once accepted. */
+/** Dangerous combinations that are rare among the generated cases. */
 const ATTACKS: readonly ChainCase[] = [
   { ...CORRECT, oddities: [[1, "requires a policy and has one"]], hasDecoy: true },
   underIssuer("requires a policy and inhibits anyPolicy", "has anyPolicy"),

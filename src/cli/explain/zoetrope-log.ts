@@ -15,17 +15,9 @@ const NAMES_SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 
 const STARTS = /^Zoetrope \S+ starts /;
 
-/**
- * Messages with text that a client has chosen, which must not be taken for the server's words. The
- * last wording is that of earlier versions.
- */
-const QUOTES_CLIENT = [
-  /^audit |^session expired|its client expects the ensemble/,
-  /^Client authentication failed|^A client's login is refused/,
-];
-
-/** Earlier versions wrote "leading no longer". */
-const STEPPED_DOWN = /^(?:stepped down as leader|leading no longer) /;
+/** Messages with text that a client has chosen, which must not be taken for the server's words. */
+const QUOTES_CLIENT =
+  /^audit |^session expired|its client expects the ensemble|^Client authentication failed/;
 
 /** The reasons for suspecting a leader, from the log's words back to those of the statechart. */
 const SUSPICION_REASONS: Readonly<Record<string, string>> = {
@@ -44,7 +36,7 @@ export function zoetropeServer(message: string): number | null {
 
 /** Reads one message with its data. Messages that say nothing about the ensemble are ignored. */
 export function readZoetropeLine(record: LogRecord, atMs: number, message: string): void {
-  if (QUOTES_CLIENT.some((pattern) => pattern.test(message))) return;
+  if (QUOTES_CLIENT.test(message)) return;
 
   const value = (key: string): string => valueIn(message, key);
 
@@ -63,7 +55,7 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
       type: "LEADER_LOST",
       reason: `server ${value("follower")} ${MASTER_CHANGE_REASON_SUFFIX}`,
     });
-  } else if (STEPPED_DOWN.test(message)) {
+  } else if (message.startsWith("stepped down as leader ")) {
     record.roleEnds(atMs, { type: value("reason") });
   } else if (message.startsWith("the configuration has changed")) {
     record.votersChanged(atMs, votersIn(value("configuration")));

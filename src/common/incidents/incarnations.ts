@@ -90,7 +90,7 @@ export class IncarnationReader {
 
     // The second element of a line is its kind. A `server` line begins an incarnation.
     if (line[1] === "server") {
-      const { self, beganMs = 0, quorum } = line[2];
+      const { self, beganMs, quorum } = line[2];
       this.incarnations.push({
         server: self,
         beganMs,

@@ -91,7 +91,7 @@ export const MASTER_CHANGE_REASON_SUFFIX = "accepts observers again";
 
 /**
  * The reasons for which followers leave a leader that still sends heartbeats but cannot work
- * (src/server/replication/suspicion.ts).
+ * (src/server/replication/failure-detection/suspicion-effects.ts).
  */
 const CAUSE_BY_FOLLOWER_REASON: Readonly<Record<string, Cause>> = {
   "a quorum has given up the leader: its disk hangs or is full": "disk stalled",
@@ -377,10 +377,6 @@ function causeStatedByLeader({ incarnation, end }: Term): Cause | null {
     return isStopped ? "stopped" : "transferred";
   }
 
-  // Earlier versions logged this event for a failed disk too.
-  if (type === "QUORUM_LOST" && findSuspicion(incarnation, "disk", end.atMs) !== undefined) {
-    return "disk stalled";
-  }
   return null;
 }
 

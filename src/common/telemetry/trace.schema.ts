@@ -27,11 +27,8 @@ const TraceHeader = S.Struct({
   forceSync: S.Boolean,
   /** false: the history is only in memory (`syncEnabled=false`), so no step waits for a write. */
   logsTxns: S.optional(S.Boolean),
-  /**
-   * Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers.
-   * Missing in old traces.
-   */
-  beganMs: S.optional(S.Number),
+  /** Wall clock in ms since 1970 at monotonic time 0, to align the traces of several servers. */
+  beganMs: S.Number,
   quorum: S.Struct({
     voters: S.Array(ServerId),
     groups: S.optional(S.Array(S.Array(ServerId))),

@@ -58,14 +58,12 @@ test("a heartbeat without an interval is skipped", () => {
   expect(decoded(writer.take())[0]?.type).toBe("MALFORMED");
 });
 
-test("the bits after the flags, which earlier versions use, are sent as 0 and ignored", () => {
+test("unknown flags are ignored, so that a later version can add some", () => {
   const writer = new JuteWriter();
   writeHeartbeat(writer, HEARTBEAT);
   const bytes = Buffer.from(writer.take());
 
   const flagsAt = 12;
-  expect(bytes.readInt32BE(flagsAt) >> 6).toBe(0);
-
   bytes.writeInt32BE(bytes.readInt32BE(flagsAt) | 0b10_000000, flagsAt);
   expect(decoded(bytes)[0]).toEqual({ type: "HEARTBEAT", heartbeat: HEARTBEAT });
 });

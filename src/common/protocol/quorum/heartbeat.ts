@@ -28,10 +28,7 @@ export interface Heartbeat extends Status, Comparison {
   readonly sender?: Sender;
 }
 
-/**
- * The boolean fields, which share one int. The first is its lowest bit. The two bits after them
- * must stay 0: any other value lets earlier versions send their heartbeats less often.
- */
+/** The boolean fields, which share one int. The first is its lowest bit. */
 const FLAGS = [
   "isLooking",
   "isEstablished",
