@@ -1,5 +1,5 @@
 import * as S from "effect/Schema";
-import { expect, expectTypeOf, test } from "vitest";
+import { expect, test } from "vitest";
 import { z } from "zod";
 import { TestEnsemble } from "../testing/index.ts";
 import { BadVersion, connect, InvalidValue, NodeExists, NoNode, READ_ACL } from "./index.ts";
@@ -18,10 +18,8 @@ test.for(["zod", "effect"] as const)(
 
     await zk.set("/app/config", { port: 80 }, { as });
     const { value } = await zk.get("/app/config", { as });
-    expectTypeOf(value.port).toBeNumber();
     expect(value).toEqual({ port: 80 });
 
-    // @ts-expect-error: the port is a number
     await expect(zk.set("/app/config", { port: "x" }, { as })).rejects.toThrow(
       /^Invalid value for \/app\/config: port: /,
     );

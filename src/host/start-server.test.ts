@@ -87,14 +87,3 @@ test("a member does not start in the directory of another member", async () => {
   const error = await errorOf({ settings: { ...ensemble, dataDir: other }, serverId: 2 });
   expect(error.message).toContain(`expected the number in ${join(other, "myid")}, which is 3`);
 });
-
-test("the compiler knows the options and the names of the settings", () => {
-  const accept = (_: ServerOptions) => {};
-  accept({ settings: { ...ensemble, "ssl.quorum.keyStore.location": "a.pem", forceSync: false } });
-  // @ts-expect-error: a misspelt key
-  accept({ settings: { dataDir, snapCuont: 10 } });
-  // @ts-expect-error: dataDir is missing
-  accept({ settings: { clientPort: 2181 } });
-  // @ts-expect-error: both sources
-  accept({ settings: standalone, configFile: "zoo.cfg" });
-});

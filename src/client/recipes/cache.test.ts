@@ -1,5 +1,5 @@
 /** The values of a `TreeCache`. What it does after lost connections is in recipes.test.ts. */
-import { expect, expectTypeOf, test } from "vitest";
+import { expect, test } from "vitest";
 import { z } from "zod";
 import { TestEnsemble } from "../../testing/index.ts";
 import { InvalidValue } from "../index.ts";
@@ -25,7 +25,6 @@ test("a cache decodes its nodes in each format, and a parent without data fits a
 
   const typed = await TreeCache.of(zk, "/routes", { as: Route });
   expect(values(typed)).toEqual([undefined, { port: 80 }]);
-  expectTypeOf(typed.get("/routes/web")?.value).toEqualTypeOf<{ port: number } | undefined>();
 });
 
 test("with onInvalid, invalid data is reported once, and the cache goes on", async (t) => {

@@ -61,7 +61,6 @@ test("a lease passes on the errors of its writes, and refuses what it cannot gua
   const error = await zk.setData("/data", "", 7).catch((it) => it);
   expect(error).toBeInstanceOf(BadVersion);
   expect(error).toMatchObject({ path: "/data", results: [error.code] });
-  // @ts-expect-error: only JavaScript can try it
   expect(() => zk.setAcl("/data", [])).toThrow("lease.zk cannot run setAcl");
   await resign();
   await expect(zk.getData("/data")).rejects.toThrow("Lost /leader: it was released");

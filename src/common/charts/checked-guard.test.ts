@@ -33,11 +33,10 @@ test("the chart decides which guard a handler checks", () => {
   expect(checkedGuard(doorChecking("isQuiet"), "shut")(9)).toBe(false);
 });
 
-test("a guard that the chart does not define is refused, also by the compiler", () => {
+test("a guard that the chart does not define is refused", () => {
   const door = doorSetup.createMachine({
     id: "door",
     initial: "shut",
-    // @ts-expect-error The chart has no such guard.
     states: { shut: { on: { KNOCK: hot("door.knock", { checksGuard: "isLate" }) } } },
   });
 

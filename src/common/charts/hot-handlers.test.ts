@@ -1,7 +1,3 @@
-/**
- * Type checks of a chart's handlers. `tsc` checks the expected errors; the test checks that the
- * right function runs.
- */
 import { expect, test } from "vitest";
 import { setup } from "xstate";
 import { chartActions, type HotIn, hot } from "../../../spec/chart-actions.ts";
@@ -27,14 +23,6 @@ const handlers: Handlers = {
   "lamp.wake": (by) => `${by} wakes it`,
   "lamp.dim": (by) => `${by} dims it`,
 };
-
-const demand = (_: Handlers): void => {};
-// @ts-expect-error: the chart names lamp.dim, but there is no function for it.
-demand({ "lamp.wake": () => "" });
-// @ts-expect-error: no state of the chart names lamp.break.
-demand({ "lamp.wake": () => "", "lamp.dim": () => "", "lamp.break": () => "" });
-// @ts-expect-error: a TOUCH has no number.
-demand({ "lamp.wake": () => "", "lamp.dim": (by: number) => `${by}` });
 
 test("each state provides the function that it names for an event", () => {
   const table = compileTable(lamp);

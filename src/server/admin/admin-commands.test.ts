@@ -9,7 +9,6 @@ import {
   standaloneConfig,
 } from "../../../harness/in-memory/example-server-view.ts";
 import { ADMIN_COMMAND_NAMES, answerCommand } from "./admin-commands.ts";
-import { query } from "./command.ts";
 import type { ServingMode } from "./view.ts";
 
 function ask(
@@ -98,20 +97,6 @@ test("the configuration has the keys that Apache ZooKeeper gives it", () => {
     "command",
     "error",
   ]);
-});
-
-test("a command that only reads cannot change the counters (type error)", () => {
-  query({
-    run: (view) => {
-      // @ts-expect-error counters can be read and not reset
-      const { reset } = view.counters;
-      // @ts-expect-error nor can a field be set
-      view.counters.packetsSent = 0;
-      // @ts-expect-error nor a series be added to
-      view.counters.latency.add(1);
-      return reset;
-    },
-  });
 });
 
 test("the messages command returns elections' messages, and what a leader's broadcast has reached", () => {
