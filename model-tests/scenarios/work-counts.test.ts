@@ -48,7 +48,7 @@ function add(counts: Counts, input: Input, effects: readonly Effect[]): void {
   }
 }
 
-test("the work of three servers is what docs/evidence/work-counts.md says", async () => {
+test("the work of three servers is what work-counts.md says", async () => {
   const activeClients = new Set<ClientInputs>();
   const clock = new AutoAdvancingClock(activeClients, { advancesForWaits: false });
   const sim = new SimEnsemble(1, { minDelayMs: 0.25, maxDelayMs: 0.25 }, clock);
@@ -119,7 +119,7 @@ test("the work of three servers is what docs/evidence/work-counts.md says", asyn
   await steadyWrites(600);
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
-  const page = inCheckout("docs/evidence/work-counts.md");
+  const page = inCheckout("model-tests/scenarios/work-counts.md");
   await expect(
     readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows)),
   ).toMatchFileSnapshot(page);

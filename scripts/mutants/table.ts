@@ -1,5 +1,5 @@
 /**
- * The table of which check kills which mutant, in docs/evidence/mutants.md. It is written from the
+ * The table of which check kills which mutant, in this folder's README.md. It is written from the
  * measurements of `npm run check -- mutants --record`, which are kept in a file beside that page.
  */
 import { readFileSync, writeFileSync } from "node:fs";
@@ -10,8 +10,8 @@ import { decodeJson } from "../../src/cli/json-files.ts";
 import { readLines } from "../../src/cli/text-files.ts";
 import { GROUPS, mutantsOf } from "./catalog.ts";
 
-export const TABLE_PAGE = "docs/evidence/mutants.md";
-const MEASUREMENTS_FILE = inCheckout("docs/evidence/mutants.jsonl");
+export const TABLE_PAGE = "scripts/mutants/README.md";
+const MEASUREMENTS_FILE = inCheckout("scripts/mutants/measurements.jsonl");
 
 /** One run of one check on one mutant. */
 const Measurement = S.Struct({

@@ -1,5 +1,5 @@
 /**
- * Why the simulator does not reach some code. docs/evidence/unreached.txt lists the places, and
+ * Why the simulator does not reach some code. unreached.txt lists the places, and
  * `npm run simulate -- --reach` fails for an unreached place in a file without a reason.
  *
  * A key is the beginning of a path, or `chart ID`. The first key that fits a file applies to it.

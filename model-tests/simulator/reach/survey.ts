@@ -16,7 +16,7 @@ import { type ReachRecord, readRecord, writeRecord } from "./record.ts";
 export const SURVEYED = ["spec", "src/server"];
 
 const RECORD_COMMAND = "npm run refresh -- reach";
-const LIST_FILE = "docs/evidence/unreached.txt";
+const LIST_FILE = "model-tests/simulator/reach/unreached.txt";
 
 /** After fewer runs, a record would list much as unreached that the simulator does reach. */
 const MIN_RECORDED_RUNS = 1000;
