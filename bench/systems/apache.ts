@@ -1,6 +1,6 @@
 /**
- * Apache ZooKeeper as the bench runs it: as it comes, and tuned. docs/evidence/benchmarks.md lists
- * the other settings that were tried. None here gives up a guarantee or a checksum.
+ * Apache ZooKeeper as the bench runs it: as it comes, and tuned. docs/benchmarks.md lists the other
+ * settings that were tried. None here gives up a guarantee or a checksum.
  */
 
 import { execaSync } from "execa";

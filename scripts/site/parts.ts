@@ -34,7 +34,7 @@ export const PARTS: Parts = {
       "docs/proof.md",
       "docs/proof-argument.md",
     ],
-    Evidence: ["docs/evidence"],
+    Evidence: ["docs/evidence", "docs/known-limits.md"],
     Decisions: ["docs/decisions"],
     "The code": [
       "spec/README.md",

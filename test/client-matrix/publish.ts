@@ -1,4 +1,4 @@
-/** Writes the results of a whole run into docs/evidence/client-suites.md. */
+/** Writes the results of a whole run into docs/evidence/clients.md. */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -6,7 +6,7 @@ import { markdownTable, withGenerated } from "../../harness/doc-tables.ts";
 import { STEP_LIMIT_MS } from "./conversation.ts";
 import { DEPLOYMENTS, FEATURES, type Feature } from "./deployments.ts";
 
-export const PAGE = "docs/evidence/client-suites.md";
+export const PAGE = "docs/evidence/clients.md";
 
 /** The results of one library. */
 export interface Row {
@@ -31,8 +31,7 @@ export function publish(rows: readonly Row[]): void {
     ...rows.map(({ title, results, lacks }) => [title, ...results, lacks.join(", ")]),
   ]);
 
-  const day = new Date().toISOString().slice(0, "yyyy-mm-dd".length);
-  const caption = `The results of ${day}, with a limit of ${STEP_LIMIT_MS / 1000} s for each step:`;
+  const caption = `The results, with a limit of ${STEP_LIMIT_MS / 1000} s for each step:`;
   const page = readFileSync(inCheckout(PAGE), "utf8");
   writeFileSync(inCheckout(PAGE), withGenerated(page, `${deployments}\n${caption}\n\n${results}`));
 }
