@@ -1,6 +1,6 @@
 /** Every test and every check is run, and a check has one name: in its folder and in the docs. */
 import { basename, relative } from "node:path";
-import { execa } from "execa";
+import { execa, execaSync } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { EVERYTHING } from "../../harness/shard.ts";
@@ -81,11 +81,28 @@ test("npm test has no test that may be skipped", () => {
   expect(skipping).toEqual([]);
 });
 
-test("there are few npm scripts, and npm ci runs none of them", () => {
+test("there are few npm scripts, and none is an install script", () => {
   const names = Object.keys(scripts);
 
   expect(names.length).toBeLessThan(20);
-  expect(names.filter((name) => /install$|prepare$|^dependencies$/.test(name))).toEqual([]);
+  expect(names.filter((name) => /install$|.prepare$|^dependencies$/.test(name))).toEqual([]);
+});
+
+test("prepare builds for npm pack and for an install from git, but not for npm ci", () => {
+  const cwd = inCheckout(".");
+
+  // Without a PATH, the first program of the build is not found.
+  const builds = (command: string, from: string) =>
+    execaSync("/bin/sh", ["-c", scripts["prepare"]], {
+      cwd,
+      env: { npm_command: command, INIT_CWD: from, PATH: "/nowhere" },
+      reject: false,
+    }).failed;
+
+  expect(builds("ci", cwd)).toBe(false);
+  expect(builds("install", cwd)).toBe(false);
+  expect(builds("pack", cwd)).toBe(true);
+  expect(builds("install", "/")).toBe(true);
 });
 
 const FOLDERS = CHECKS.flatMap((check) => {

@@ -19,7 +19,7 @@ const read = (file: string): string => readFileSync(inCheckout(file), "utf8");
 /** Writes the package into the directory `output`, whose folder `build` is replaced. */
 export async function writeClientPackage(output: string): Promise<void> {
   // This writes the types and the CommonJS modules into build/.
-  await execa("npm", ["run", "prepack"], { cwd: inCheckout(".") });
+  await execa("npm", ["run", "prepare"], { cwd: inCheckout(".") });
   const { version, license, engines, main, types, typesVersions, exports, dependencies } =
     JSON.parse(read("package.json"));
 

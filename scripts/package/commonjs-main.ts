@@ -3,7 +3,7 @@ import { commandLine, runTool } from "../../src/cli/command-line.ts";
 import { writeCommonJs } from "./commonjs.ts";
 
 const command = commandLine(
-  "npm run prepack --",
+  "npm run prepare --",
   "Writes the types and the CommonJS modules of the package to build/.",
 );
 
