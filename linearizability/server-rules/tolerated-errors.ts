@@ -3,7 +3,7 @@
  * example, a server may log EIO shortly after its disk has failed. An error is tolerated only at
  * the server that had the fault, and only for a limited time.
  *
- * docs/evidence/simulator.md lists where the rules themselves allow more than one outcome.
+ * docs/reference/simulator.md lists where the rules themselves allow more than one outcome.
  */
 
 /** What has happened to a server. */

@@ -103,7 +103,7 @@ ${comparison}
 
 Apache can serve requests on many cores, and Zoetrope only on one, so Apache may be faster on larger
 machines. See [all results](evidence/benchmarks.md) and
-[every known difference](deviations.md).
+[every known difference](differences/README.md).
 
 ## Before you rely on it
 

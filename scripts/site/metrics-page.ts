@@ -23,7 +23,7 @@ running servers.
 
 The four-letter word \`mntr\` shows the same metrics with the prefix \`zk_\`, except for
 \`zoetrope_*\` and those of the process. If you miss a metric of Apache ZooKeeper, see
-[the differences](deviations.md#prometheus-metrics).`;
+[the differences](differences/operations.md#prometheus-metrics).`;
 
 /** @throws SiteError if a metric has no meaning, or a meaning has no metric */
 export async function metricsPage(meanings: Meanings = MEANINGS): Promise<Page> {

@@ -47,11 +47,11 @@ export const PARTS: Parts = {
     Reference: [
       "docs/zoo-cfg.md",
       "docs/metrics.md",
-      "docs/deviations.md",
       "docs/glossary.md",
       "docs/history-format.md",
       "CHANGELOG.md",
     ],
+    "Differences from Apache": ["docs/differences"],
     API: ["docs/api"],
     Details: ["docs/reference"],
   },

@@ -42,7 +42,7 @@ A key that is marked with <sup>-D</sup> can also be given on the command line as
 property, as in Apache ZooKeeper. Keys that begin with \`zoetrope.\` exist only in Zoetrope.
 
 [Operate](guide/operate.md) shows a whole file, with the \`server.N\` lines that list the members of
-an ensemble. If you miss a key of Apache ZooKeeper, see [the differences](deviations.md).`;
+an ensemble. If you miss a key of Apache ZooKeeper, see [the differences](differences/README.md).`;
 
 /** @throws SiteError if a setting has no comment */
 export function settingsPage(fields: readonly SettingField[]): Page {

@@ -10,7 +10,8 @@
  * is *settled*. One that starts late learns the leader from a quorum of settled servers.
  *
  * Difference from Apache ZooKeeper: if every voter has either voted for the candidate or is known
- * to be unreachable, the server decides without the finalize wait (docs/deviations.md).
+ * to be unreachable, the server decides without the finalize wait
+ * (docs/differences/replication.md).
  *
  * Sources: FastLeaderElection (lookForLeader, WorkerReceiver); Medeiros, "ZooKeeper's atomic
  * broadcast protocol". Diagram: docs/charts/election.svg.

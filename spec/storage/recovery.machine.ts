@@ -15,7 +15,8 @@
  *   promise (acceptedEpoch). Its files are set aside (renamed) only when it has found a leader, and
  *   after the disk says that it has no vote (decision 14).
  *
- * Differences from Apache ZooKeeper (deviations.md, "recovery"): a torn write at the end of the log
+ * Differences from Apache ZooKeeper (docs/differences/storage.md):
+ * a torn write at the end of the log
  * is cut off, a gap inside an epoch stops the start, a TRUNC also removes newer snapshots, and a
  * log that is ahead of currentEpoch can be explained by acceptedEpoch.
  */

@@ -84,7 +84,7 @@ function compare(reference: (typeof REFERENCES)[number]): void {
     await second.ask(op.exists("/back"));
 
     // Not compared: Apache then disconnects the session's owner, which remains connected here
-    // (docs/deviations.md).
+    // (docs/differences/README.md).
     const thief = await dialogue.open();
     await thief.connect({ of: second, passwd: Buffer.alloc(16, 1) });
 

@@ -59,7 +59,7 @@ export interface Sides {
 
 /**
  * The versions of Apache ZooKeeper to compare with. We follow 3.9 where they differ
- * (docs/deviations.md).
+ * (docs/differences/README.md).
  */
 export const REFERENCES = [
   { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },

@@ -2,7 +2,7 @@
  * Generates the random scripts (with fast-check) that a differential test runs against both
  * Zoetrope and Apache ZooKeeper. A few clients write, read, watch, connect and disconnect on a few
  * paths, so that they interact. The scripts avoid all intended differences from Apache
- * (docs/deviations.md).
+ * (docs/differences/README.md).
  */
 import * as fc from "fast-check";
 import { arbitraryOf } from "../../harness/wire/arbitrary-records.ts";

@@ -305,7 +305,7 @@ describe.skipIf(!installed)(
       expect(theirs).toEqual(expect.arrayContaining(ours));
       expect(ours).toEqual(expected);
       // Java lets a trusted certificate sign others, even if it is no authority's
-      // (docs/deviations.md).
+      // (docs/differences/security.md).
       expect(theirs.filter((name) => name !== "signed by a client")).toEqual(expected);
     });
   },

@@ -12,7 +12,9 @@ import { connect } from "../../src/client/index.ts";
 import { GUIDE } from "./blocks.ts";
 import { create, filesOf, filled, loseLog, NODES, nodesAt, ownSettings, shell } from "./servers.ts";
 
-const SECTIONS = readFileSync(join(GUIDE, "files.md"), "utf8").split("\n## ");
+const SECTIONS = ["files.md", "backup.md"].flatMap((page) =>
+  readFileSync(join(GUIDE, page), "utf8").split("\n## "),
+);
 
 /** Types one block of commands of a section on this server's host. */
 function type(server: ServerProcess, title: string, block = 0): Promise<string> {

@@ -80,7 +80,11 @@ test.skipIf(!curl)(`commands for operators${unless(curl, "curl")}`, async () => 
   const script = [
     `set -e; PATH="${directory}/bin:$PATH"`,
     "trap 'kill %1; wait %1' EXIT",
-    ...blocksOf("operate.md", "sh"),
+    ...blocksOf("operate.md", "sh").slice(0, -1),
+    // files.test.ts runs the blocks that need the directories of an ensemble.
+    ...blocksOf("backup.md", "sh").filter((block) => !block.includes("$DATA")),
+    ...blocksOf("troubleshoot.md", "sh").filter((block) => block.startsWith("zoetrope explain")),
+    ...blocksOf("operate.md", "sh").slice(-1),
   ];
 
   const { all, exitCode } = await execa("bash", ["-c", here(script.join("\n"))], {

@@ -1,7 +1,7 @@
 /**
  * Asks both a JVM and our TLS transport about generated certificates, for incoming and for outgoing
  * connections. We may never trust what Java refuses. We may refuse what Java trusts only for a
- * reason in docs/deviations.md, and the log must give that reason.
+ * reason in docs/differences/security.md, and the log must give that reason.
  *
  * To replay a failure: `TEST_SEED=… npx vitest run test/security/java-trust`.
  */

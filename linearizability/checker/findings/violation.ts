@@ -5,7 +5,7 @@
 import type { WrongStep } from "../../steps/result.ts";
 
 /**
- * The properties that are checked. Their ids are those of docs/evidence/history-checker.md; reports
+ * The properties that are checked. Their ids are those of docs/reference/checker-rules.md; reports
  * group them into the guarantees of promises.ts.
  */
 export type Property =

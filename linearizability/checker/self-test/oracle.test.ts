@@ -46,7 +46,7 @@ test("for many small histories, both checkers agree with a search of all orders"
   expect(counted.legal).toBeGreaterThan(HISTORIES * 0.4);
   expect(counted.illegal + counted.wrongZxids).toBeGreaterThan(HISTORIES * 0.4);
   // Without logs, uncertain changes after lost answers are not checked for a free zxid
-  // (docs/evidence/history-checker.md).
+  // (docs/reference/checker-rules.md).
   expect(counted.missed).toBeLessThan(HISTORIES * 0.0015);
 });
 

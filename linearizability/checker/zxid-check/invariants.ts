@@ -1,5 +1,5 @@
 /**
- * Rule 11 of docs/evidence/history-checker.md: evaluates those invariants of `spec/invariants` that
+ * Rule 11 of docs/reference/checker-rules.md: evaluates those invariants of `spec/invariants` that
  * the history and the servers' logs can decide. The model checker evaluates the same functions on
  * its states. Here each session's operations and txns are converted to the view that the invariants
  * expect. The rule needs complete logs.

@@ -4,7 +4,7 @@
  * searched for. This takes O(n log n) for a whole history with all znodes.
  *
  * This file builds the order (the timeline) and runs rules 1 to 11 of
- * docs/evidence/history-checker.md. Each folder uses only those before it:
+ * docs/reference/checker-rules.md. Each folder uses only those before it:
  *
  * - `requests`: what a recorded request asks for, and as whom it was sent.
  * - `logs`: reads the servers' logs, and merges them into one.

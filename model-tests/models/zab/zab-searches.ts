@@ -169,7 +169,7 @@ export const ZAB_SEARCHES: readonly Search[] = [
   servingSearch("any leader", { oracle: "any" }, 20),
   servingSearch("break", { txns: 0, breaks: 1, epochs: 3 }, 12),
   servingSearch("all, two faults", { serving: 3, history: 1, breaks: 1, epochs: 4 }, 25),
-  // A lost disk is outside Zab: a deeper search finds a lost txn (docs/evidence/models.md).
+  // A lost disk is outside Zab: a deeper search finds a lost txn (docs/reference/searches.md).
   servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
   servingSearch("emptied server", EMPTIED, 60),
   search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),

@@ -2,7 +2,7 @@
  * The rules by which Java rejects a chain that OpenSSL accepts. They apply to every chain, whether
  * OpenSSL or certificate-path.ts has validated it. As in Java, they do not apply to the trusted
  * authority itself. Where Java's rule is intricate, ours is simpler and rejects more
- * (docs/deviations.md). test/security/java-trust.test.ts compares the results with a JVM.
+ * (docs/differences/security.md). test/security/java-trust.test.ts compares the results with a JVM.
  *
  * A *path* is the peer's certificate and its issuers below the trusted authority, in DER. Each
  * function returns why it rejects its argument, or null. It throws DerError for malformed DER.

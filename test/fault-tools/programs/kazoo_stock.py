@@ -1,4 +1,4 @@
-"""One of kazoo's own recipes, with default settings (docs/evidence/client-libraries.md).
+"""One of kazoo's own recipes, with default settings (docs/evidence/clients.md#the-recipes-of-curator-and-kazoo-under-faults).
 
 Usage: kazoo_stock.py lock|semaphore|queue|counter|watch
 """

@@ -1,5 +1,5 @@
 /**
- * Rules 4 and 5 of docs/evidence/history-checker.md for a history that is not the whole story: the
+ * Rules 4 and 5 of docs/reference/checker-rules.md for a history that is not the whole story: the
  * tree was not empty at its beginning, or it has changed in ways that no answer tells.
  *
  * The exact zxid check (whole-tree.ts) predicts each answer from a whole tree. This one goes

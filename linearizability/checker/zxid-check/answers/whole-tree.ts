@@ -1,5 +1,5 @@
 /**
- * Rules 4 and 5 of docs/evidence/history-checker.md: applies every write in zxid order to the
+ * Rules 4 and 5 of docs/reference/checker-rules.md: applies every write in zxid order to the
  * reference tree (the model of ZooKeeper in `spec/models`), and compares every read with the tree
  * at its zxid. An answer must match exactly: error, created path, data, children, and all fields of
  * the Stat. If there are logs, each logged txn must match its request too.

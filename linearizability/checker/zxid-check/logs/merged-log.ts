@@ -1,5 +1,5 @@
 /**
- * Rule 1 of docs/evidence/history-checker.md: the txn logs of all servers are parts of one
+ * Rule 1 of docs/reference/checker-rules.md: the txn logs of all servers are parts of one
  * sequence, the merged log. This file merges the logs by zxid, reports contradictions between them,
  * and gives the other rules the sequence of committed txns.
  *

@@ -1,5 +1,5 @@
 /**
- * Rules 6 and 7 of docs/evidence/history-checker.md, which compare the zxid order with real time:
+ * Rules 6 and 7 of docs/reference/checker-rules.md, which compare the zxid order with real time:
  *
  * - An operation must not be ordered after a write that was requested only after its answer.
  * - A sync, and each read after it, must reflect everything that any client had been answered

@@ -1,5 +1,5 @@
 /**
- * Rule 8 of docs/evidence/history-checker.md: the order within each client. Replies come in the
+ * Rule 8 of docs/reference/checker-rules.md: the order within each client. Replies come in the
  * order of the requests, their zxids never decrease, and writes take effect in the order in which
  * they were sent, also across connections. If a connection breaks, a prefix of its unanswered
  * writes took effect.

@@ -1,5 +1,5 @@
 /**
- * Part of rule 10 of docs/evidence/history-checker.md (property S8): the session of a client that
+ * Part of rule 10 of docs/reference/checker-rules.md (property S8): the session of a client that
  * has vanished must expire, and its ephemeral nodes must be deleted. A violation shows in answers
  * that still contain such a node, or in the logs, if there are any. A server may have noticed an
  * attempt to reconnect, so the time counts from the client's last attempt.

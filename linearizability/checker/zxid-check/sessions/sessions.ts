@@ -1,5 +1,5 @@
 /**
- * Part of rule 10 of docs/evidence/history-checker.md: compares what clients were told about their
+ * Part of rule 10 of docs/reference/checker-rules.md: compares what clients were told about their
  * sessions with the createSession and closeSession txns in the logs. A granted session has a txn, a
  * session that was reported as expired is closed, and no session expires before its timeout.
  *

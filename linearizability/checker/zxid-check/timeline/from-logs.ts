@@ -3,7 +3,7 @@
  * write with its txn. An answered write is found by the zxid in its answer, and an unanswered one
  * by its session and cxid. `from-answers.ts` does the same without logs.
  *
- * The matching checks rules 1 to 3 of docs/evidence/history-checker.md: each acknowledged write is
+ * The matching checks rules 1 to 3 of docs/reference/checker-rules.md: each acknowledged write is
  * in the log exactly once, a refused write is not, and the log has no txn that a recorded client
  * did not request.
  *

@@ -1,5 +1,5 @@
 /**
- * Rule 9 of docs/evidence/history-checker.md: a watch gets exactly one event for the first change
+ * Rule 9 of docs/reference/checker-rules.md: a watch gets exactly one event for the first change
  * after it was set, of the right type, and before any reply that reflects the change.
  *
  * The check walks through the lines of the history, in the order in which the clients saw them, and
