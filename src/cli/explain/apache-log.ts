@@ -16,7 +16,9 @@ const OWN_LINE =
   String.raw`\[(?<thread>.*?):[\w.$]+@(?:\d+|\?)\] - (?<message>.*)$`;
 
 /** `[2026-12-18 10:00:01,123] INFO message (org.apache.zookeeper.Class)`, without a thread. */
-const KAFKA_LINE = String.raw`\[${TIME}\] ${LEVEL}(?<message>.*) \(org\.apache\.zookeeper\.[\w.$]+\)$`;
+const KAFKA_LINE =
+  String.raw`\[${TIME}\] ${LEVEL}(?<message>.*) ` +
+  String.raw`\(org\.apache\.zookeeper\.[\w.$]+\)$`;
 
 export const APACHE_LINE = new RegExp(`${OWN_LINE}|${KAFKA_LINE}`);
 

@@ -174,14 +174,15 @@ export function Lanes({
             : { x: (from.x + to.x) / 2, y: (from.y + to.y) / 2 };
           const left = middle.x - halfWidth;
           const hasArrived = !message.isLost && !message.isUnconfirmed;
-          const caveat = message.isLost ? "; it is lost" : "; it may not have arrived";
+          const fate = message.isLost ? "it is lost" : "it may not have arrived";
+          const caveat = hasArrived ? "" : `; ${fate}`;
 
           return (
             <g
               key={`${message.from}${message.to}${message.sentMs}${message.name}`}
               class={`message ${message.kind} ${hasArrived ? "" : "unconfirmed"}`}
             >
-              <title>{`${message.from} to ${message.to}: ${fullText}${hasArrived ? "" : caveat}`}</title>
+              <title>{`${message.from} to ${message.to}: ${fullText}${caveat}`}</title>
               <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
               {hasArrived && <circle cx={to.x} cy={to.y} r={2.5} />}
               {claimSpace(left, middle.y - 5, text) && (

@@ -10,7 +10,7 @@ import org.apache.curator.retry.ExponentialBackoffRetry;
 import org.apache.zookeeper.KeeperException;
 
 /**
- * One of Curator's own recipes, with default settings (docs/evidence/clients.md#the-recipes-of-curator-and-kazoo-under-faults).
+ * One of Curator's own recipes, with default settings (docs/evidence/clients.md).
  *
  * <p>Usage: CuratorStock mutex|semaphore|latch|counter|cache
  */

@@ -1,4 +1,4 @@
-"""One of kazoo's own recipes, with default settings (docs/evidence/clients.md#the-recipes-of-curator-and-kazoo-under-faults).
+"""One of kazoo's own recipes, with default settings (docs/evidence/clients.md).
 
 Usage: kazoo_stock.py lock|semaphore|queue|counter|watch
 """
