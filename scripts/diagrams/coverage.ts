@@ -12,7 +12,7 @@ import * as S from "effect/Schema";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { inCheckout } from "../../harness/checkout.ts";
 import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/chart-data.ts";
-import { drawnTransitions } from "./chart-model.ts";
+import { type DrawnTransition, drawnTransitions } from "./chart-model.ts";
 import type { SpecPlaces } from "./spec-places.ts";
 
 /** The coverage of one chart. */
@@ -42,12 +42,12 @@ export const COVERAGE_FILE = inCheckout("scripts/diagrams/chart-coverage/coverag
 
 export const NO_COVERAGE: Coverage = { isStale: false, taken: () => undefined };
 
-type GuardSources = Pick<SpecPlaces, "codeOfGuard">;
+type Sources = Pick<SpecPlaces, "codeOf">;
 
 export function coverageOf(
   data: CoverageData,
   machine: AnyStateMachine,
-  sources: GuardSources,
+  sources: Sources,
 ): Coverage {
   const measured = data.fingerprints[machine.id] ?? {};
   const current = fingerprintsOf(machine, sources);
@@ -60,28 +60,42 @@ export function coverageOf(
 
 /**
  * By key, a hash of what each transition does, and of the code that decides whether it is taken:
- * its own guard, and those of the alternatives that are tried before it. Descriptions and comments
- * are left out, because new words cannot change what a check reaches.
+ * its guard and its delay, and the guards of all that is tried before it. That includes the
+ * transitions of inner states for the same event. Descriptions and comments are left out, because
+ * new words cannot change what a check reaches.
  */
-export function fingerprintsOf(
-  machine: AnyStateMachine,
-  sources: GuardSources,
-): Record<string, string> {
-  const codeOf = (condition: string): string[] =>
-    condition
+export function fingerprintsOf(machine: AnyStateMachine, sources: Sources): Record<string, string> {
+  const codeOf = (kind: "guards" | "delays", text: string): string[] =>
+    text
       .split(" ")
       .map((word) =>
-        word in machine.implementations.guards ? sources.codeOfGuard(machine.id, word) : word,
+        word in machine.implementations[kind] ? sources.codeOf(machine.id, kind, word) : word,
       );
-
-  const entriesBelow = (node: AnyStateNode): [string, string][] => [
-    ...drawnTransitions(node, {}).map((transition, at, all): [string, string] => {
-      const { key, index, target, reenter, effects, assigns, handler, checks = "" } = transition;
-      const guards = all.slice(at - index, at + 1).map(({ guard }) => codeOf(guard));
-      const facts = [guards, codeOf(checks), target, reenter, effects, assigns, handler];
-      return [key, hash("sha256", JSON.stringify(facts)).slice(0, 12)];
-    }),
-    ...Object.values(node.states).flatMap(entriesBelow),
+  const transitionsIn = (node: AnyStateNode): DrawnTransition[] => [
+    ...drawnTransitions(node, {}),
+    ...Object.values(node.states).flatMap(transitionsIn),
   ];
+
+  const entriesBelow = (node: AnyStateNode): [string, string][] => {
+    const own = drawnTransitions(node, {});
+    const inner = transitionsIn(node).slice(own.length);
+
+    const entries = own.map((transition, at): [string, string] => {
+      const { key, index, trigger, target, reenter, effects, assigns, handler } = transition;
+      const deciding = [
+        ...inner.filter((other) => other.trigger === trigger),
+        ...own.slice(at - index, at + 1),
+      ];
+      const code = [
+        deciding.map((other) => [other.key, codeOf("guards", other.guard)]),
+        codeOf("guards", transition.checks ?? ""),
+        codeOf("delays", trigger),
+      ];
+
+      const facts = JSON.stringify([code, target, reenter, effects, assigns, handler]);
+      return [key, hash("sha256", facts).slice(0, 12)];
+    });
+    return [...entries, ...Object.values(node.states).flatMap(entriesBelow)];
+  };
   return Object.fromEntries(entriesBelow(machine.root));
 }

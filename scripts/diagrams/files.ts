@@ -81,16 +81,24 @@ export async function drawnChartData(data = readJsonFile(CoverageData, COVERAGE_
   return { chartData, layouts };
 }
 
-/** Draws everything in memory. */
-export async function drawnFiles(coverageFile = COVERAGE_FILE): Promise<DrawnFiles> {
+/**
+ * Draws everything in memory.
+ * @param onFailedRun if given, the pictures of a failover are left out if its simulation fails
+ */
+export async function drawnFiles(
+  coverageFile = COVERAGE_FILE,
+  onFailedRun?: (error: Error) => void,
+): Promise<DrawnFiles> {
   const data = readJsonFile(CoverageData, coverageFile);
   const { chartData, layouts } = await drawnChartData(data);
   const files = new Map<string, string>();
 
-  const failover = await simulateFailover();
-  files.set("zab.svg", summarySvg(failover, NARROW));
-  files.set("zab.wide.svg", summarySvg(failover, WIDE));
-  files.set("sequence.svg", sequenceSvg(failover));
+  const failover = await simulateFailover().catch(onFailedRun);
+  if (failover) {
+    files.set("zab.svg", summarySvg(failover, NARROW));
+    files.set("zab.wide.svg", summarySvg(failover, WIDE));
+    files.set("sequence.svg", sequenceSvg(failover));
+  }
 
   for (const { name, chart } of VIEWS) {
     const picture = withCaption(layouts.get(name)![0]!, ANNOTATIONS[name] ?? {});

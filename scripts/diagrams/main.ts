@@ -15,13 +15,19 @@ const command = commandLine(
 
 await runTool(command, async () => {
   console.log("Drawing the charts. Those that have changed take a few seconds each.");
-  const { files } = await drawnFiles();
+  let isComplete = true;
+  const { files } = await drawnFiles(undefined, ({ message }) => {
+    isComplete = false;
+    console.log(
+      "With your changes, a simulated failover does not go as scripts/diagrams/zab/failover.ts " +
+        `expects, so its pictures and docs/charts are not updated. ${message.split(": ").at(-1)}`,
+    );
+  });
+
   writeFiles(inCheckout("build/charts"), files);
-  writeFiles(
-    COMMITTED.directory,
-    [...files].filter(([name]) => COMMITTED.files.test(name)),
-  );
+  const committed = [...files].filter(([name]) => COMMITTED.files.test(name));
+  if (isComplete) writeFiles(COMMITTED.directory, committed);
 
   console.log(`open ${pathToFileURL(inCheckout("build/charts/index.html"))}`);
-  return 0;
+  return isComplete ? 0 : 1;
 });

@@ -63,12 +63,12 @@ export class SpecPlaces {
 
   /** The definition of a guard in the chart's `setup`, with its comment. */
   guard(chart: string, name: string): Place {
-    return placeOf(this.#guard(chart, name), { withComment: true });
+    return placeOf(this.#inSetup(chart, "guards", name), { withComment: true });
   }
 
-  /** The code of a guard, and of all that it uses from spec/, without comments and spaces. */
-  codeOfGuard(chart: string, name: string): string {
-    const used = new Set([this.#guard(chart, name)]);
+  /** The code of a guard or a delay, and of all that it uses from spec/, without comments. */
+  codeOf(chart: string, kind: "guards" | "delays", name: string): string {
+    const used = new Set([this.#inSetup(chart, kind, name)]);
     const visit = (node: ts.Node): void => {
       const declaration = isReference(node) ? this.#declarationOf(node) : undefined;
       if (declaration !== undefined) used.add(declaration);
@@ -101,9 +101,9 @@ export class SpecPlaces {
     return placeOf(this.#at(table, [name]));
   }
 
-  #guard(chart: string, name: string): ts.Node {
+  #inSetup(chart: string, kind: string, name: string): ts.Node {
     const { expression: setup } = this.#machine(chart).expression as ts.PropertyAccessExpression;
-    return this.#at(setup, ["guards", name]);
+    return this.#at(setup, [kind, name]);
   }
 
   /** The elements of an array, including those that are spread into it; none for other syntax. */

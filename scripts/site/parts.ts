@@ -41,6 +41,7 @@ export const PARTS: Parts = {
       "model-tests/README.md",
       "linearizability/README.md",
       "bench/README.md",
+      "scripts/mutants/README.md",
     ],
   },
   Reference: {

@@ -81,6 +81,11 @@ describe.skipIf(executablePath === "")("the live page of three processes (needs 
     expect(await page.locator(".problem").or(button("old")).count()).toBe(0);
   });
 
+  test("a new ACL is shown, although no watch reports it", async () => {
+    await zk.setAcl("/lock", [{ perms: 1, scheme: "world", id: "anyone" }]);
+    await page.getByText("world:anyone:r, version 1").waitFor();
+  });
+
   test("a search says what it has left out", async () => {
     await zk.create("/many", "");
     await Promise.all(Array.from({ length: 300 }, (_, at) => zk.create(`/many/${at}`, "")));

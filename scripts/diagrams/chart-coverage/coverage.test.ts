@@ -60,8 +60,8 @@ test("new code in a guard takes the coverage from exactly the transitions that i
   const { machine } = charts.find((it) => it.machine.id === "peer")!;
   const before = fingerprintsOf(machine, places);
   const after = fingerprintsOf(machine, {
-    codeOfGuard: (chart, name) =>
-      name === "epochEqualsAccepted" ? "true" : places.codeOfGuard(chart, name),
+    codeOf: (chart, kind, name) =>
+      name === "epochEqualsAccepted" ? "true" : places.codeOf(chart, kind, name),
   });
 
   expect(Object.keys(before).filter((key) => before[key] !== after[key])).toEqual(
@@ -71,8 +71,30 @@ test("new code in a guard takes the coverage from exactly the transitions that i
   );
 });
 
+test("a new delay, or an inner state that takes the event, changes a fingerprint", () => {
+  const { machine } = charts.find((it) => it.machine.id === "session")!;
+  const before = fingerprintsOf(machine, places);
+  const after = fingerprintsOf(machine, {
+    codeOf: (chart, kind, name) => (kind === "delays" ? "1" : places.codeOf(chart, kind, name)),
+  });
+  const changed = Object.keys(before).filter((key) => before[key] !== after[key]);
+  expect(changed).toEqual(Object.keys(before).filter((key) => key.includes("after.lifetime")));
+  expect(changed).not.toEqual([]);
+
+  const ofParent = (on: object) =>
+    fingerprintsOf(
+      createMachine({
+        on: { PUSH: ".shut" },
+        initial: "shut",
+        states: { shut: { on: { ...on } } },
+      }),
+      places,
+    )[" PUSH#0"];
+  expect(ofParent({ PUSH: {} })).not.toBe(ofParent({}));
+});
+
 test("the code of a guard includes the functions of spec/ that it calls", () => {
-  expect(places.codeOfGuard("peer", "quorumHasLogged")).toContain("functionisQuorum(");
+  expect(places.codeOf("peer", "guards", "quorumHasLogged")).toContain("functionisQuorum(");
 });
 
 test("an event is unsent if it is new, or if only generated tests send it", () => {

@@ -196,6 +196,12 @@ test.for([
   ...SAVED_AS,
   ["kubectl logs --timestamps", prefixed(nanoseconds)],
   ["kubectl logs --prefix --timestamps", prefixed((at) => `[pod/zk-0/zk] ${nanoseconds(at)}`)],
+  [
+    "journalctl -o short-precise",
+    prefixed((at) => `Dec 24 12:00:00.${100_000 + at} h java[${at}]: `),
+  ],
+  ["Docker Desktop's times", prefixed((at) => `2026-12-24 12:00:${10 + (at % 50)} `)],
+  ["colours", (text: string) => text.replace(/INFO|WARN/g, "\u001b[34m$&\u001b[0m")],
   ["grep -n", prefixed((number) => `${number}:`)],
   ["grep -Hn", prefixed((number, name) => `${name}:${number}:`)],
   ["cat -n", prefixed((number) => `${String(number).padStart(6)}\t`)],
@@ -228,4 +234,21 @@ test("a part of Kafka's log that does not name its server is not taken for anoth
 
   expect(await explainCommand([file("rotated", line)])).toBe(2);
   expect(error).toContain("does not say which member");
+});
+
+test("prefixes that hide which server wrote a line are refused", async () => {
+  const text = readFileSync(new URL("fixtures/zoetrope-outages-1.log", import.meta.url), "utf8");
+  const withIds = prefixed((at) => `request-${at.toString(16)}x `)(text, "");
+
+  expect(await explainCommand([file("ids", withIds)])).toBe(2);
+  expect(error).toContain("from line to line");
+});
+
+test("a log that is given twice changes nothing", async () => {
+  const expected = await explained("zoetrope-outages", (text) => text);
+  const logs = [1, 2, 3, 3].map((id) => join(folder, `zoetrope-outages-${id}.log`));
+
+  out = "";
+  await explainCommand(logs);
+  expect(out).toBe(expected);
 });

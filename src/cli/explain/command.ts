@@ -8,6 +8,7 @@
  */
 
 import { writeFileSync } from "node:fs";
+import { stripVTControlCharacters } from "node:util";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incarnation, IncarnationReader } from "../../common/incidents/incarnations.ts";
@@ -141,7 +142,7 @@ function readTraceOrLog(file: string): IncarnationReader | LogReader {
 
     reader ??= TRACE_LINE.test(line) ? new IncarnationReader() : new LogReader();
     if (reader instanceof LogReader) {
-      reader.readLine(line);
+      reader.readLine(stripVTControlCharacters(line));
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
         reader.readLine(decodeTraceLine(line, file, lineNumber));
@@ -159,7 +160,7 @@ function readTraceOrLog(file: string): IncarnationReader | LogReader {
   if (reader instanceof LogReader && reader.hasUnknownMember) {
     throw new Error(
       "it does not say which member of the ensemble has written it. Give its log since its start " +
-        "as one file",
+        "as one file, without prefixes that change from line to line",
     );
   }
   return reader ?? new LogReader();

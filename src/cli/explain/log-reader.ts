@@ -10,6 +10,7 @@
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
+import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
 import type { Note } from "../../common/incidents/notes.ts";
@@ -24,8 +25,17 @@ const EXCEPTION = /Exception|Error|Throwable/;
 /** What `grep -n` and `cat -n` put before a line, perhaps after the name of its file. */
 const LINE_NUMBER = /^\d+([:\t-]|$)|(?<=[:-])\d+[:-](?=\s|\[|$)/;
 
-/** Times of a container's or the system's log, which may stand before a line. */
-const OTHER_TIMES = /\d{4}-\d\d-\d\dT\S+|[A-Z][a-z]{2} +\d+ \d\d:\d\d:\d\d/g;
+/** What may change from line to line in the text before a server's lines. */
+const CHANGING = new RegExp(
+  [
+    // A date, a time of day, a time in seconds, and a process id.
+    String.raw`\d{4}[-/]\d\d[-/]\d\d|(\b[A-Z][a-z]{2} +)+\d\d?\b`,
+    String.raw`\d\d:\d\d:\d\d([.,]\d+)?([+-]\d\d:?\d\d)?`,
+    String.raw` *\d+\.\d{6,}|\d{10,}`,
+    String.raw`(?<=\w)\[\d+\]`,
+  ].join("|"),
+  "g",
+);
 
 /** The source with which `zoetrope start` marks the lines of each server: "[2]". */
 const START_COMMAND_PREFIX = /^\[(\d+)\]/;
@@ -52,12 +62,13 @@ export class LogReader {
    */
   #previousLog: ApacheLog | null = null;
 
-  /** Whether Apache's messages are about roles, and no line has named their server. */
+  /** Whether a role has changed, and it is not known which member wrote that. */
   get hasUnknownMember(): boolean {
+    const isAmbiguous = (key: number) =>
+      key < 0 && (this.apache.has(key) || this.#sources.size > 1);
     return [...this.records].some(
       ([key, { incarnations }]) =>
-        key < 0 &&
-        this.apache.has(key) &&
+        isAmbiguous(key) &&
         incarnations.some(({ steps }) => steps.some(({ chart }) => chart === "peer")),
     );
   }
@@ -124,7 +135,12 @@ export class LogReader {
     const known = this.#sources.get(source);
     if (known !== undefined && (id === null || id === known)) return known;
 
-    if (this.#sources.size >= MAX_SOURCES) this.#sources.clear();
+    if (this.#sources.size >= MAX_SOURCES) {
+      throw new Error(
+        `its lines begin with more than ${MAX_SOURCES} different prefixes. Remove what changes ` +
+          "from line to line before the server's own text",
+      );
+    }
     const server = id ?? -1 - this.#sources.size;
     this.#sources.set(source, server);
 
@@ -159,7 +175,7 @@ export class LogReader {
 
 /** The text before a line, such as a container's name, without times and line numbers. */
 function sourceOf({ input, index }: RegExpExecArray): string {
-  return input.slice(0, index).replace(OTHER_TIMES, "").trim().replace(LINE_NUMBER, "").trim();
+  return input.slice(0, index).replace(CHANGING, "").trim().replace(LINE_NUMBER, "").trim();
 }
 
 /** Docker stores each line as JSON: `{"log":"…\n","stream":"stdout","time":"…"}`. */
@@ -204,7 +220,11 @@ export function joinLogs(readers: readonly LogReader[]): {
   for (const log of apacheLogs) confirmEnds(incarnations, log.refusals);
   fillInSilence(incarnations, Math.max(0, ...apacheLogs.map(({ silenceMs }) => silenceMs)));
 
-  return { incarnations, notes: records.flatMap(({ notes }) => notes) };
+  const notes = records.flatMap((record) => record.notes);
+  const distinct = new Map(
+    notes.map((note) => [`${note.server} ${note.kind} ${note.fromMs}`, note]),
+  );
+  return { incarnations, notes: [...distinct.values()] };
 }
 
 /** Orders the incarnations by time, and joins the parts of those that span several files. */
@@ -216,7 +236,7 @@ function joinIncarnations(records: readonly LogRecord[]): LogIncarnation[] {
   const incarnations: LogIncarnation[] = [];
   for (const part of parts) {
     const previous = incarnations.findLast(({ server }) => server === part.server);
-    if (previous !== undefined && !part.hasStart) {
+    if (previous !== undefined && (!part.hasStart || part.beganMs === previous.beganMs)) {
       appendPart(previous, part);
       continue;
     }
@@ -234,7 +254,10 @@ function joinIncarnations(records: readonly LogRecord[]): LogIncarnation[] {
 function appendPart(incarnation: LogIncarnation, part: LogIncarnation): void {
   // The later file does not say in which state it begins, but the earlier one does.
   const state = incarnation.steps.findLast(({ chart }) => chart === "peer")?.to ?? UNKNOWN_STATE;
-  for (const step of part.steps) {
+
+  // Files may overlap.
+  const known = new Set(incarnation.steps.map(identityOf));
+  for (const step of part.steps.filter((it) => !known.has(identityOf(it)))) {
     incarnation.steps.push(
       step.from === UNKNOWN_STATE ? { ...step, from: state, to: step.to || state } : step,
     );
@@ -243,6 +266,10 @@ function appendPart(incarnation: LogIncarnation, part: LogIncarnation): void {
   incarnation.voters.push(...part.voters);
   incarnation.stopped ||= part.stopped;
   incarnation.causeIfRecordEnds = part.causeIfRecordEnds;
+}
+
+function identityOf({ atMs, chart, event }: RecordedStep): string {
+  return `${atMs} ${chart} ${event.type}`;
 }
 
 function endWithoutShutdownOf(records: readonly LogRecord[], server: number): "killed" | "ended" {

@@ -95,10 +95,13 @@ function changeOf(args: Arguments, usage: string): ReconfigOptions {
 /** Reads the lines about members from a file in the format of zoo.cfg. */
 function membersOf(file: string): string[] {
   try {
-    return readFileSync(file, "utf8")
+    const members = readFileSync(file, "utf8")
       .split("\n")
       .map((line) => line.trim())
       .filter((line) => /^(server|group|weight)\./.test(line));
+    if (members.length > 0) return members;
+
+    throw new Error("it has no line server.N=…, or it is not in UTF-8, such as a file in UTF-16");
   } catch (error) {
     throw new CliError(`Error processing ${file}: ${(error as Error).message}`);
   }

@@ -9,7 +9,12 @@ import { type Contents, contentOf, pollFiles } from "../disk/side-files.ts";
  * @returns a function that stops the watching
  */
 export function watchKeytab(keytab: Keytab, logger: Logger, intervalMs?: number): () => void {
-  return pollFiles([keytab.file], (contents) => reload(keytab, contents, logger), intervalMs);
+  return pollFiles(
+    [keytab.file],
+    logger,
+    (contents) => reload(keytab, contents, logger),
+    intervalMs,
+  );
 }
 
 /**

@@ -4,14 +4,22 @@
  * whole process reads only one such file at a time, and never on the event loop.
  */
 import { readFile } from "node:fs/promises";
+import type { Logger } from "../../common/io/environment.ts";
 
 const POLL_INTERVAL_MS = 1000;
+const HANGS_AFTER_MS = 10_000;
 
 let lastRead: Promise<unknown> = Promise.resolve();
 
 /** Reads a file when all earlier calls have ended. */
-export function readSideFile(file: string | URL): Promise<Buffer> {
-  const read = lastRead.then(() => readFile(file));
+function readSideFile(file: string, logger: Logger): Promise<Buffer> {
+  const message = "Reading a file hangs. Until it ends, no certificate or keytab is reloaded";
+  const warn = () => logger({ level: "warn", message, data: { file } });
+
+  const read = lastRead.then(() => {
+    const timer = setTimeout(warn, HANGS_AFTER_MS).unref();
+    return readFile(file).finally(() => clearTimeout(timer));
+  });
   lastRead = read.catch(() => {});
   return read;
 }
@@ -26,13 +34,16 @@ export type Contents = ReadonlyMap<string, Buffer | Error>;
  */
 export function pollFiles(
   files: readonly string[],
+  logger: Logger,
   found: (contents: Contents) => void,
   intervalMs = POLL_INTERVAL_MS,
 ): () => void {
   let isStopped = false;
   const timer = setTimeout(async () => {
     const contents = new Map<string, Buffer | Error>();
-    for (const file of files) contents.set(file, await readSideFile(file).catch((error) => error));
+    for (const file of files) {
+      contents.set(file, await readSideFile(file, logger).catch((error) => error));
+    }
     if (isStopped) return;
 
     timer.refresh();

@@ -1,6 +1,6 @@
 /** Reads the web pages that the build bundles into `build/web`, such as the AdminServer's. */
+import { readFile } from "node:fs/promises";
 import { isErrno } from "../disk/directory-listing.ts";
-import { readSideFile } from "../disk/side-files.ts";
 
 const PAGES = new URL(pathToPages(import.meta.url), import.meta.url);
 
@@ -10,10 +10,17 @@ function pathToPages(moduleUrl: string): string {
   return /\/bundle\/[^/]+$/.test(moduleUrl) ? "../web/" : "../../../web/";
 }
 
+/** Requests for a page share one read, so a volume that hangs takes one thread for each page. */
+const reads = new Map<string, Promise<Buffer | null>>();
+
 /** The content of a page that the build has created; null if it does not exist. */
 export function builtFile(name: string): Promise<Buffer | null> {
-  return readSideFile(new URL(name, PAGES)).catch((error: unknown) => {
-    if (!isErrno(error, "ENOENT")) throw error;
-    return null;
-  });
+  return reads.getOrInsertComputed(name, () =>
+    readFile(new URL(name, PAGES))
+      .catch((error: unknown) => {
+        if (!isErrno(error, "ENOENT")) throw error;
+        return null;
+      })
+      .finally(() => reads.delete(name)),
+  );
 }

@@ -7,7 +7,7 @@
 import { readFileSync } from "node:fs";
 import type { SecureContextOptions } from "node:tls";
 import type { TlsSettings } from "../../server/config/settings.ts";
-import { decodeText } from "../disk/text.ts";
+import { decodeText, withoutUtf16 } from "../disk/text.ts";
 import { StartError } from "../start-error.ts";
 import { identitiesInJks, isJks, trustedInJks } from "./jks.ts";
 import { trustAnchorsOf } from "./peer-certificate.ts";
@@ -87,7 +87,7 @@ export function readCertificates(
   const files = new Map<string, Buffer>();
   const read: ReadStore = (file, key) => {
     try {
-      return files.getOrInsertComputed(file, () => readFile(file));
+      return withoutUtf16(files.getOrInsertComputed(file, () => readFile(file)));
     } catch (error) {
       throw unusable(file, key, (error as Error).message, error);
     }

@@ -60,7 +60,12 @@ export class LiveContext {
     this.handshakeOptions = withStandIns(this.options);
 
     const files = [...this.#tried.keys()];
-    this.#stopPolling = pollFiles(files, (contents) => this.#found(contents), POLL_INTERVAL_MS);
+    this.#stopPolling = pollFiles(
+      files,
+      logger,
+      (contents) => this.#found(contents),
+      POLL_INTERVAL_MS,
+    );
 
     // The time is polled, because a timer would not notice that the clock has been set.
     this.#renewalPoll = setInterval(() => this.#renewAuthorities(), POLL_INTERVAL_MS).unref();

@@ -31,6 +31,23 @@ const Oid = {
   trustedByJava: "2.16.840.1.113894.746875.1.1",
 } as const;
 
+/** Node's names of the hashes of PBKDF2, by the OID of their HMAC. */
+const HASHES: Readonly<Record<string, string>> = {
+  "1.2.840.113549.2.7": "sha1",
+  "1.2.840.113549.2.8": "sha224",
+  "1.2.840.113549.2.9": "sha256",
+  "1.2.840.113549.2.10": "sha384",
+  "1.2.840.113549.2.11": "sha512",
+};
+
+/** The ciphers of PBES2, by OID. */
+const CIPHERS: Readonly<Record<string, readonly [name: string, keyBytes: number]>> = {
+  "1.2.840.113549.3.7": ["des-ede3-cbc", 24],
+  "2.16.840.1.101.3.4.1.2": ["aes-128-cbc", 16],
+  "2.16.840.1.101.3.4.1.22": ["aes-192-cbc", 24],
+  "2.16.840.1.101.3.4.1.42": ["aes-256-cbc", 32],
+};
+
 /** The file is encrypted with an algorithm that is not supported, such as RC4. */
 export class OldEncryptionError extends Error {
   override readonly name = "OldEncryptionError";
@@ -143,7 +160,33 @@ function openSafe(safe: DerValue, password: string): Buffer {
   const algorithm = derChild(encrypted, 1);
   const { content } = derChild(encrypted, 2);
 
-  return decrypt(content, algorithm, password);
+  if (typeOf(algorithm) !== Oid.pbes2) return decryptOld(content, algorithm, password);
+
+  const decipher = pbes2(algorithm, password);
+  return Buffer.concat([decipher.update(content), decipher.final()]);
+}
+
+/**
+ * The decipher for PBES2 with PBKDF2 (RFC 8018), which current tools use. node-forge would take
+ * forty times as long to derive its key, and stall a server that reloads its certificates.
+ */
+function pbes2(algorithm: DerValue, password: string) {
+  const [derivation, scheme] = derChildren(derChild(algorithm, 1)) as [DerValue, DerValue];
+  const [salt, iterations, ...options] = derChildren(derChild(derivation, 1)) as [
+    DerValue,
+    DerValue,
+    ...DerValue[],
+  ];
+  const pseudoRandom = options.find(({ tag }) => tag === DerTag.sequence);
+  const hash = pseudoRandom === undefined ? "sha1" : HASHES[oidText(derChild(pseudoRandom, 0))];
+  const cipher = CIPHERS[oidText(derChild(scheme, 0))];
+  if (hash === undefined || cipher === undefined) throw new OldEncryptionError("an unusual cipher");
+
+  const { createDecipheriv, pbkdf2Sync } = process.getBuiltinModule("node:crypto");
+  const [name, keyBytes] = cipher;
+  const rounds = iterations.content.readUIntBE(0, iterations.content.length);
+  const key = pbkdf2Sync(password, salt.content, rounds, keyBytes, hash);
+  return createDecipheriv(name, key, derChild(scheme, 1).content);
 }
 
 /** The part of node-forge that its types lack. */
@@ -152,7 +195,7 @@ interface PasswordCiphers {
 }
 
 /** Node has neither RC2 nor the key derivation of RFC 7292, which Java 8 and OpenSSL 1 use. */
-function decrypt(content: Buffer, algorithm: DerValue, password: string): Buffer {
+function decryptOld(content: Buffer, algorithm: DerValue, password: string): Buffer {
   const require = createRequire(import.meta.url);
   const { asn1, util, pbe }: typeof Forge & { pbe: PasswordCiphers } = require("node-forge");
 
@@ -161,12 +204,7 @@ function decrypt(content: Buffer, algorithm: DerValue, password: string): Buffer
 
   let cipher: Forge.cipher.BlockCipher;
   try {
-    // PBES2 takes the bytes of the password, and the older schemes its characters.
-    cipher = pbe.getCipher(
-      oid,
-      parameters,
-      oid === Oid.pbes2 ? util.encodeUtf8(password) : password,
-    );
+    cipher = pbe.getCipher(oid, parameters, password);
   } catch (cause) {
     throw new OldEncryptionError("an old or unusual cipher", { cause });
   }

@@ -55,6 +55,8 @@ test.each(["a\r\nb\n", "a\rb", "a\r\r\n"])("%j cannot be edited", async (text) =
 
 test.each([
   ["lock", "lock"],
+  ["caf\u00e9", "caf\u00e9"],
+  ["cafe\u0301", String.raw`"cafe\u{301}"`],
   ["lock ", '"lock "'],
   ['"lock"', String.raw`"\"lock\""`],
   ["a\u00a0b", String.raw`"a\u{a0}b"`],

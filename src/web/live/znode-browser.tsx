@@ -13,8 +13,9 @@ import { type Selected, Znodes } from "./znodes.ts";
 
 /** A browser does not tell a page why a WebSocket was refused. */
 const CONNECTING =
-  "Connecting … If this lasts, the server does not accept this page as a client: see " +
-  "zoetrope.adminClients and zoetrope.adminOrigins in its zoo.cfg.";
+  "Connecting … If the server's data was replaced, reload this page. If it still cannot connect, " +
+  "the server does not accept it as a client: see zoetrope.adminClients and " +
+  "zoetrope.adminOrigins in its zoo.cfg.";
 
 const NOT_SERVING = "The server does not serve clients at the moment.";
 
@@ -47,6 +48,9 @@ export function ZnodeBrowser({ source }: { readonly source: Source }) {
           aria-label="Search for znodes"
           placeholder="Search paths"
           onInput={({ currentTarget }) => void znodes.search(currentTarget.value)}
+          onKeyDown={({ key, currentTarget }) => {
+            if (key === "Enter") void znodes.search(currentTarget.value);
+          }}
         />
         <Login znodes={znodes} />
       </div>
@@ -153,6 +157,7 @@ function Branch({ znodes, path, name }: BranchProps) {
 function Hits({ znodes, found }: { readonly znodes: Znodes; readonly found: SearchResult }) {
   return (
     <div class="branch" aria-live="polite">
+      <p class="hint">As of {timeText(znodes.searchedAtMs)}. Press Enter to search again.</p>
       {found.note !== "" && <p>{found.note}</p>}
       {found.hits.map((path) => (
         <button type="button" class="name hit" key={path} onClick={() => znodes.select(path)}>

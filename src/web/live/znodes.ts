@@ -27,6 +27,9 @@ export interface Selected {
   readonly acl: readonly string[];
 }
 
+/** No watch reports a new ACL, or a new node that this client may not read. */
+const REREAD_MS = 3000;
+
 /** The components read its fields, and are redrawn through `onChange`. */
 export class Znodes {
   readonly zk: ZooKeeper;
@@ -44,6 +47,7 @@ export class Znodes {
 
   /** null if there is no search. */
   found: SearchResult | null = null;
+  searchedAtMs = 0;
 
   readonly #onChange: () => void;
 
@@ -127,6 +131,7 @@ export class Znodes {
   async search(text: string): Promise<void> {
     const search = ++this.#latestSearch;
     this.found = text === "" ? null : { hits: [], note: SEARCHING };
+    this.searchedAtMs = Date.now();
     this.#onChange();
     if (text === "") return;
 
@@ -182,9 +187,25 @@ export class Znodes {
       this.#onChange();
     };
 
+    let attempt: Promise<void> | null = null;
+    let hasFailed = false;
+    const tryToRead = async (): Promise<void> => {
+      const problem = await read().then(() => null, errorText);
+      hasFailed = problem !== null;
+      attempt = null;
+      report(problem);
+    };
+
+    const timer = setInterval(() => {
+      if (hasFailed || signal === this.#selectionWatch.signal) attempt ??= tryToRead();
+    }, REREAD_MS);
+    signal.addEventListener("abort", () => clearInterval(timer));
+
     try {
       for await (const _ of this.zk.watch(path, { signal })) {
-        report(await read().then(() => null, errorText));
+        await attempt;
+        attempt = tryToRead();
+        await attempt;
       }
     } catch (error) {
       report(errorText(error));
