@@ -15,7 +15,7 @@ import { describeGuideExamples } from "./guide-examples.ts";
 import { buildPackages } from "./reader.ts";
 
 const TOOLS = {
-  "@arethetypeswrong/cli": "0.18.5",
+  "@arethetypeswrong/cli": "0.18.6",
   "@types/node": "26.6.13",
   publint: "0.3.25",
   typescript: "5.9.3",
