@@ -186,7 +186,9 @@ test("only a long history gets rates and percentiles, and a lone one no seed", a
 test("a page needs no network, and values from clients cannot inject HTML", async () => {
   const { page } = await report("bad");
   // The script and its licences name addresses, but load nothing: see test/pages/report.test.ts.
-  expect(page.split("<script>")[0]).not.toMatch(/(src|href)=(?!"data:)|https?:|@import|url\((?!#)/);
+  expect(page.split("<script>")[0]).not.toMatch(
+    /(src|href)=(?!"data:|"#)|https?:|@import|url\((?!#)/,
+  );
   expect(page.match(/<\/script>/g)).toHaveLength(1);
   expect(page).not.toContain("<b>\\");
 });

@@ -41,7 +41,7 @@ test("a slab is free when its last holder has released it, and no further releas
   expect(pool.freeBytes).toBe(0);
   slab.release();
   expect(pool.freeBytes).toBe(1024);
-  expect(slab.release).toThrow("only once");
+  expect(slab.release).toThrow("released twice");
 });
 
 test("`trim` gives up the slabs that were not needed since the last time", () => {
