@@ -345,6 +345,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
   test("after an edit of a chart, exactly the changed transitions count as not tested", async () => {
     const copy = new CheckoutCopy([
       "package.json",
+      "tsconfig.json",
       "bin",
       "build",
       "spec",
