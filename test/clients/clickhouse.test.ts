@@ -162,6 +162,9 @@ describe.skipIf(!isInstalled)(`ClickHouse${unless(isInstalled, "chdb-core")}`, (
     const followers = ensemble.servers.filter((server) => server !== leader);
     await using clickHouse = new ClickHouse(followers);
     await clickHouse.execute("CREATE DATABASE d", `CREATE TABLE d.m ${MAP}('/m') PRIMARY KEY k`);
+
+    // ClickHouse closes its first session and opens another one at the first insert.
+    await clickHouse.execute("INSERT INTO d.m VALUES (0, 'v')");
     const sessions = await sessionsAt(followers);
 
     await using zk = connect(followers.map(({ address }) => address).join());
