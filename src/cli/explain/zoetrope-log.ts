@@ -64,7 +64,20 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
   } else if (message.startsWith("a learner left ")) {
     const isSilent = value("reason") === "LEARNER_SILENT";
     record.learnerLeft(atMs, Number(value("sid")), { isSilent });
-  } else if (message.includes("code=SLOW_FSYNC")) {
+  } else if (message.startsWith("the leader is suspected ")) {
+    record.suspects(atMs, SUSPICION_REASONS[value("reason")]);
+  } else if (STORAGE_FAILURE.test(message)) {
+    record.roleEnds(atMs, { type: "STORAGE_FAILED", code: STORAGE_FAILURE.exec(message)![1]! });
+  } else {
+    readNote(record, atMs, message);
+  }
+}
+
+/** Reads a message that changes no role, but may explain a change or be its consequence. */
+function readNote(record: LogRecord, atMs: number, message: string): void {
+  const value = (key: string): string => valueIn(message, key);
+
+  if (message.includes("code=SLOW_FSYNC")) {
     record.addNote("slow disk", atMs, { value: Number(value("tookMs")) });
   } else if (message.includes("code=DISK_FULL")) {
     record.addNote("full disk", atMs);
@@ -82,8 +95,6 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
     record.addNote("scrubbed", atMs);
   } else if (message.startsWith("heartbeats have decided ")) {
     record.addNote("appointed", atMs, { value: Number(value("leader")) });
-  } else if (message.startsWith("the leader is suspected ")) {
-    record.suspects(atMs, SUSPICION_REASONS[value("reason")]);
   } else if (message.startsWith("sessions expired ")) {
     record.addNote("sessions expired", atMs, { count: Number(value("count")) });
   } else if (message.includes("(maxClientCnxns)")) {
@@ -93,9 +104,6 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
       count: Number(value("suppressed") || 1),
       value: Number(limit),
     });
-  } else {
-    const [, code] = STORAGE_FAILURE.exec(message) ?? [];
-    if (code !== undefined) record.roleEnds(atMs, { type: "STORAGE_FAILED", code });
   }
 }
 
