@@ -174,7 +174,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   }
 
   const leftOut = describeLeftOut(judgement);
-  const lead = "There is an order of the operations that explains every response.";
+  const lead = "There is an order of the operations that explains every checked response.";
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
       {program && <p>{program.text}</p>}

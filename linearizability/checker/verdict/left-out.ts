@@ -127,7 +127,10 @@ function otherRequests({ operations }: History): Caveat[] {
     ({ length }) => length,
     (name) => name,
   );
-  return counts.map(([name, count]) => ({ concerns: [], leftOut: `${count} × ${name}` }));
+  return counts.map(([name, count]) => ({
+    concerns: [],
+    leftOut: `${count.toLocaleString("en")} × ${name}`,
+  }));
 }
 
 /** These fields only tie a history to the servers' logs. */
