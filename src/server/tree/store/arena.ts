@@ -10,9 +10,9 @@
  *     one class:  | a | b | c | d |   | e | f |       |
  *     b is freed: | a | f | c | d |   | e |           |
  *
- * All slabs have the same length, so the memory of a released one fits the next. Only a name of
- * more than 64 KiB needs a longer slab, which it has for itself; long data is split
- * (data-pieces.ts).
+ * Slabs come from the process's pool, and return to it. All have the same length, so the memory of
+ * a released one fits the next. Only a name of more than 64 KiB needs longer memory, which it has
+ * for itself; long data is split (data-pieces.ts).
  *
  * Because cells move, nobody may keep a view of a cell while the tree changes. Answers and
  * snapshots copy the bytes.
@@ -23,6 +23,7 @@
  *     ref:   | slab number (20 bits) | offset in the slab, in units (12 bits) |
  */
 import { assert } from "../../../common/assert.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 
 const SLAB_BYTES = 65536;
 
@@ -90,7 +91,8 @@ class SizeClass {
 }
 
 /** The bookkeeping of a slab that is divided into cells. */
-interface Slab {
+interface DividedSlab {
+  readonly pooled: Slab;
   readonly sizeClass: SizeClass;
 
   /** The owner of each cell, who is told when it moves; NO_OWNER if the cell is free. */
@@ -109,7 +111,7 @@ const NO_BYTES = Buffer.alloc(0);
 /** Allocates and frees cells. */
 export class Arena {
   /** Bookkeeping by slab number; null for a slab that is one large cell, or is not in use. */
-  readonly #slabs: (Slab | null)[] = [];
+  readonly #slabs: (DividedSlab | null)[] = [];
 
   /**
    * Memory by slab number. It is separate from the bookkeeping, so that reading a cell touches only
@@ -158,7 +160,7 @@ export class Arena {
   /** Returns the ref of a cell of at least `size` bytes. The cell's content is arbitrary. */
   allocate(size: number, owner: number): number {
     if (size > SLAB_BYTES) {
-      const large = this.#addSlab(size, null) << UNIT_BITS;
+      const large = this.#addSlab(Buffer.allocUnsafeSlow(size), null) << UNIT_BITS;
       this.#ownersOfLargeCells.set(large, owner);
       this.#used += size;
       return large;
@@ -166,8 +168,9 @@ export class Arena {
 
     const sizeClass = this.#classFor(size);
     if (sizeClass.freeCells === 0) {
-      const slab = { sizeClass, owners: new Int32Array(sizeClass.cellsPerSlab).fill(NO_OWNER) };
-      sizeClass.slabs.push(this.#addSlab(SLAB_BYTES, slab));
+      const pooled = slabPool.take(SLAB_BYTES);
+      const owners = new Int32Array(sizeClass.cellsPerSlab).fill(NO_OWNER);
+      sizeClass.slabs.push(this.#addSlab(pooled.memory, { pooled, sizeClass, owners }));
     }
 
     const ref = sizeClass.refOf(sizeClass.usedCells++);
@@ -238,8 +241,8 @@ export class Arena {
     owners[this.offset(ref) / sizeClass.cellBytes] = owner;
   }
 
-  /** Allocates the memory of a slab, and returns the slab's number. */
-  #addSlab(length: number, slab: Slab | null): number {
+  /** Returns the number under which this memory is known from now on. */
+  #addSlab(memory: Buffer, slab: DividedSlab | null): number {
     const slabNumber = this.#unused.pop() ?? this.#slabs.length;
 
     // A leader refuses writes long before this. But a tree can also come from Apache ZooKeeper.
@@ -247,13 +250,14 @@ export class Arena {
     if (slabNumber === MAX_SLABS) throw new RangeError(TREE_TOO_LARGE);
 
     this.#slabs[slabNumber] = slab;
-    this.#bytes[slabNumber] = Buffer.allocUnsafeSlow(length);
-    this.#reserved += length;
+    this.#bytes[slabNumber] = memory;
+    this.#reserved += memory.length;
     return slabNumber;
   }
 
   #releaseSlab(slabNumber: number): void {
     this.#reserved -= this.#bytes[slabNumber]!.length;
+    this.#slabs[slabNumber]?.pooled.release();
     this.#slabs[slabNumber] = null;
     this.#bytes[slabNumber] = NO_BYTES;
     this.#unused.push(slabNumber);
