@@ -437,21 +437,24 @@ class ServerHost {
     const effects = this.#effects;
     this.#effects = [];
     this.#searchedEffects = 0;
-    for (const effect of effects) {
+    for (const [index, effect] of effects.entries()) {
       // Effects may follow the server's exit in the same turn. A port that they opened would keep
       // the process alive.
       if (this.#hasExited) break;
-      this.#perform(effect);
+      this.#perform(effect, effects[index + 1]);
       reportProgress();
     }
 
     this.#sockets.turnEnded();
   }
 
-  #perform(effect: Effect): void {
+  /** @param next the effect that is performed immediately after this one */
+  #perform(effect: Effect, next?: Effect): void {
     switch (effect.type) {
-      case "socket.write":
-        return this.#sockets.write(effect.socket, effect.bytes, effect.slab ?? null);
+      case "socket.write": {
+        const hasMore = next?.type === "socket.write" && next.socket === effect.socket;
+        return this.#sockets.write(effect.socket, effect.bytes, effect.slab ?? null, { hasMore });
+      }
       case "socket.drain":
         return this.#sockets.drain(effect.socket);
       case "socket.connect":

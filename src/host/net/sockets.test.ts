@@ -153,6 +153,30 @@ test("small messages to a peer that does not read do not occupy a whole slab eac
   expect(Buffer.concat(received).toString("latin1", zeros.length)).toBe(expected);
 });
 
+test("the parts of one turn's output leave together, and their slabs are released", async () => {
+  const { sockets: host, inputs } = sockets();
+  const calls = [];
+  const stream = new Duplex({
+    read: () => {},
+    writev: (parts, done) => {
+      calls.push(parts.map(({ chunk }) => chunk.toString()));
+      done();
+    },
+  });
+  host.join(stream, new Socket());
+
+  const pool = Object.assign(new SlabPool(), { poison: 0xff });
+  const value = "v".repeat(1000);
+  for (const text of ["header", value, "stat"]) {
+    const slab = pool.take(1024);
+    const bytes = slab.memory.subarray(0, slab.memory.write(text));
+    host.write(inputs[0].socket, bytes, slab, { hasMore: text !== "stat" });
+  }
+
+  expect(calls).toEqual([["header", value, "stat"]]);
+  await expect.poll(() => pool.freeBytes).toBe(2 * 1024);
+});
+
 test("a connection that this server closes while output waits is reported without an error", async () => {
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();

@@ -15,7 +15,7 @@ import type {
   SocketId,
   TlsPeer,
 } from "../../common/io/inputs-and-effects.ts";
-import type { Slab } from "../../common/io/slab.ts";
+import { type Slab, slabPool } from "../../common/io/slab.ts";
 import { setLongTimeout } from "../long-timeout.ts";
 import { type BudgetedPort, descriptorBudget } from "./descriptor-budget.ts";
 import type { LateHeartbeats } from "./late-heartbeats.ts";
@@ -331,44 +331,31 @@ export class Sockets {
   /**
    * @param slab the pooled block of memory that contains `bytes`, or null. It is released for reuse
    * once the socket no longer needs the bytes.
+   * @param hasMore whether the next call writes to this socket too. Without TLS, such parts share
+   * one system call, so that a long value does not wake its reader three times.
    */
-  write(id: SocketId, bytes: Buffer, slab: Slab | null): void {
-    const socket = this.#sockets.get(id);
+  write(id: SocketId, bytes: Buffer, slab: Slab | null, { hasMore } = NOTHING_MORE): void {
+    const socket = this.#sockets.get(id) as HostSocket | undefined;
     if (socket === undefined) {
       slab?.release();
-      return;
-    }
-
-    const { records } = socket as HostSocket;
-    if (records !== null) {
-      records.write(bytes, slab);
-    } else if (slab === null) {
-      const { isForElection } = socket as HostSocket;
-      if (isForElection && socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
-        this.destroy(id);
-      } else {
-        const lateHeartbeats = isForElection ? this.#options.lateHeartbeats : undefined;
-        socket.write(lateHeartbeats?.outgoing(socket, bytes) ?? bytes);
-      }
-    } else if (socket.writableLength > 0) {
-      // Earlier output still waits, perhaps because the peer does not read. A small write is then
-      // copied, so that a few bytes do not hold a whole slab.
-      if (bytes.length > slab.memory.length / 2) {
-        socket.write(bytes, slab.release);
-      } else {
-        socket.write(Buffer.from(bytes));
-        slab.release();
-      }
+    } else if (socket.records !== null) {
+      socket.records.write(bytes, slab);
+    } else if (socket.isForElection && slab === null) {
+      this.#writeElectionMessage(socket, bytes);
+    } else if (socket.copiesOnWrite) {
+      writeBytes(socket, bytes, slab);
     } else {
-      socket.write(bytes);
+      if (hasMore && socket.writableCorked === 0) socket.cork();
+      writeBytes(socket, bytes, slab);
+      if (!hasMore) socket.uncork();
+    }
+  }
 
-      // The kernel usually accepts the data at once, and a callback for each write would make all
-      // writes slower.
-      if (socket.writableLength === 0 || (socket as HostSocket).copiesOnWrite) {
-        slab.release();
-      } else {
-        socket.write(NOTHING, slab.release);
-      }
+  #writeElectionMessage(socket: HostSocket, bytes: Buffer): void {
+    if (socket.writableLength > MAX_UNSENT_ELECTION_BYTES) {
+      this.destroy(socket.hostId);
+    } else {
+      socket.write(this.#options.lateHeartbeats?.outgoing(socket, bytes) ?? bytes);
     }
   }
 
@@ -533,6 +520,30 @@ export class Sockets {
   }
 }
 
+/** Writes the bytes, and releases their slab as early as possible. */
+function writeBytes(socket: HostSocket, bytes: Buffer, slab: Slab | null): void {
+  if (slab === null) {
+    socket.write(bytes);
+  } else if (socket.writableLength === 0 && socket.writableCorked === 0) {
+    socket.write(bytes);
+
+    // The kernel usually accepts the data at once, and a callback for each write would make all
+    // writes slower.
+    if (socket.writableLength === 0 || socket.copiesOnWrite) {
+      slab.release();
+    } else {
+      socket.write(NOTHING, slab.release);
+    }
+  } else if (bytes.length > slab.memory.length / 2) {
+    socket.write(bytes, slab.release);
+  } else {
+    // These bytes wait, perhaps for a peer that does not read, and must not hold a whole slab.
+    const copy = slabPool.keep(bytes);
+    socket.write(copy.bytes, copy.slab.release);
+    slab.release();
+  }
+}
+
 function isForClients(port: ListenPort): boolean {
   return port === "client" || port === "secureClient";
 }
@@ -562,6 +573,7 @@ function recordFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
 }
 
 const NOTHING = Buffer.alloc(0);
+const NOTHING_MORE = { hasMore: false };
 
 /**
  * The error with which a socket is destroyed on purpose. Without one, Node would create an error
