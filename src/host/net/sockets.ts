@@ -343,6 +343,7 @@ export class Sockets {
     } else if (socket.isForElection && slab === null) {
       this.#writeElectionMessage(socket, bytes);
     } else if (socket.copiesOnWrite) {
+      // A TLS socket is corked until its peer's certificate is checked, and must stay so.
       writeBytes(socket, bytes, slab);
     } else {
       if (hasMore && socket.writableCorked === 0) socket.cork();
