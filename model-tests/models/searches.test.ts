@@ -4,12 +4,12 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { withGenerated } from "../../harness/doc-tables.ts";
 import { searchesOf } from "./searches.ts";
 
-test("docs/reference/searches.md has the bounds of the searches", async () => {
+test("bounds.md has the bounds of the searches", async () => {
   const listed = (await searchesOf()).filter(
     ({ name, length }) => length === "quick" && !name.startsWith("servers/"),
   );
   const lines = listed.map(({ name, bounds }) => `- \`${name}\`: ${bounds}\n`);
-  const page = inCheckout("docs/reference/searches.md");
+  const page = inCheckout("model-tests/models/bounds.md");
   await expect(withGenerated(readFileSync(page, "utf8"), lines.join(""))).toMatchFileSnapshot(page);
 });
 
