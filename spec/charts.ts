@@ -62,8 +62,8 @@ export interface Chart {
   readonly sources: Readonly<Record<string, EventSource>>;
 
   /**
-   * What the chart is based on: a paper, classes of Apache ZooKeeper, or a decision in
-   * docs/decisions. The `meta.origin` of a state is more precise.
+   * What the chart is based on: a paper, classes of Apache ZooKeeper, or a page in
+   * docs/design. The `meta.origin` of a state is more precise.
    */
   readonly origin: string;
 }
@@ -89,7 +89,8 @@ export const charts: readonly Chart[] = [
     title: "What starts an election while the leader's connections are open; one per server.",
     machine: suspicionMachine,
     sources: SUSPICION_EVENTS,
-    origin: "Raft's PreVote and CheckQuorum; Omni-Paxos (EuroSys 2023); decision 13",
+    origin:
+      "Raft's PreVote and CheckQuorum; Omni-Paxos (EuroSys 2023); docs/design/failure-detection.md",
   },
   {
     role: "Ensemble",
@@ -127,28 +128,28 @@ export const charts: readonly Chart[] = [
     title: "How a leader passes the leadership on, and how a server stops; one per server.",
     machine: leadershipTransferMachine,
     sources: TRANSFER_EVENTS,
-    origin: "Not in Apache ZooKeeper; decision 11",
+    origin: "Not in Apache ZooKeeper; docs/design/failover.md",
   },
   {
     role: "Sessions",
     title: "What a server does with its clients while its roles come and go; one per server.",
     machine: servingMachine,
     sources: SERVING_EVENTS,
-    origin: "Not in Apache ZooKeeper; decision 9",
+    origin: "Not in Apache ZooKeeper; docs/design/failover.md",
   },
   {
     role: "Sessions",
     title: "A write or a sync on the server of its client; one per request.",
     machine: forwardedWriteMachine,
     sources: FORWARDED_WRITE_EVENTS,
-    origin: "Not in Apache ZooKeeper; decision 9",
+    origin: "Not in Apache ZooKeeper; docs/design/failover.md",
   },
   {
     role: "Sessions",
     title: "How a server renews the leases of its clients; one per server.",
     machine: leaseRenewalMachine,
     sources: LEASE_EVENTS,
-    origin: "Not in Apache ZooKeeper; decision 9",
+    origin: "Not in Apache ZooKeeper; docs/sessions.md",
   },
   {
     role: "Sessions",
@@ -169,7 +170,7 @@ export const charts: readonly Chart[] = [
     title: "Whether a connection may still write after its session has moved; one per socket.",
     machine: writeAccessMachine,
     sources: WRITE_ACCESS_EVENTS,
-    origin: "Not in Apache ZooKeeper; decision 9",
+    origin: "Not in Apache ZooKeeper; docs/sessions.md",
   },
   {
     role: "Storage",
@@ -184,7 +185,7 @@ export const charts: readonly Chart[] = [
     title: "The life of storage, and which of its jobs run together; one per server.",
     machine: storageMachine,
     sources: STORAGE_EVENTS,
-    origin: "FileTxnSnapLog; TigerBeetle's scrubber; decision 14",
+    origin: "FileTxnSnapLog; TigerBeetle's scrubber; docs/design/repair.md",
   },
   {
     role: "Client",
@@ -198,6 +199,6 @@ export const charts: readonly Chart[] = [
     title: "A contender for a lock, a permit or a leadership; one per call of such a recipe.",
     machine: contenderMachine,
     sources: CONTENDER_EVENTS,
-    origin: "ZooKeeper (ATC 2010), section 2.4; decision 12",
+    origin: "ZooKeeper (ATC 2010), section 2.4; docs/design/clients.md",
   },
 ];

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The command and the probes of a pod of the Helm chart. The reasons are in
-# docs/decisions/0025-the-helm-chart-has-a-fixed-list-of-members.md.
+# docs/design/deployment.md.
 
 # Pods are numbered from 0, and servers from 1.
 number=${HOSTNAME##*-}

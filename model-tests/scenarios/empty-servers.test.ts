@@ -1,4 +1,4 @@
-/** An empty server must not help to elect a server that lacks writes (decision 16). */
+/** An empty server must not help to elect a server that lacks writes (docs/design/lineage.md). */
 import { expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";

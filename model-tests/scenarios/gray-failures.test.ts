@@ -1,4 +1,7 @@
-/** Faults that close no socket (decision 13), with tickTime 2000, initLimit 10 and syncLimit 5. */
+/**
+ * Faults that close no socket (docs/design/failure-detection.md), with tickTime 2000, initLimit 10
+ * and syncLimit 5.
+ */
 import { describe, expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";

@@ -1,4 +1,7 @@
-/** What heartbeats cost and achieve with the default `zoetrope.suspectAfter` (decision 13). */
+/**
+ * What heartbeats cost and achieve with the default `zoetrope.suspectAfter`
+ * (docs/design/failure-detection.md).
+ */
 import { describe, expect, test } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";

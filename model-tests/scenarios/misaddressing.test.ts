@@ -1,6 +1,6 @@
 /**
- * Two ensembles in one network, addresses that lead to the wrong server, and strangers (decision
- * 16).
+ * Two ensembles in one network, addresses that lead to the wrong server, and strangers
+ * (docs/design/lineage.md).
  */
 import { expect, onTestFinished, test, vi } from "vitest";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";

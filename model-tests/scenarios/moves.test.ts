@@ -1,6 +1,6 @@
 /**
  * Once a session has been answered on a newer connection, nothing from an older one takes effect
- * (decision 9).
+ * (docs/sessions.md).
  */
 
 import { expect, onTestFinished, test, vi } from "vitest";

@@ -1,6 +1,6 @@
 /**
- * Damaged files and wrong trees (decision 14). `npm run check -- simulator --focus bit-rot`
- * combines damage with other faults.
+ * Damaged files and wrong trees (docs/design/repair.md).
+ * `npm run check -- simulator --focus bit-rot` combines damage with other faults.
  */
 import { describe, expect, test } from "vitest";
 import {

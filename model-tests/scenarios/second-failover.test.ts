@@ -1,4 +1,7 @@
-/** How soon a frozen leader is replaced after another silence (decision 13). syncLimit is 10 s. */
+/**
+ * How soon a frozen leader is replaced after another silence (docs/design/failure-detection.md).
+ * syncLimit is 10 s.
+ */
 import { expect, test } from "vitest";
 import type { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";

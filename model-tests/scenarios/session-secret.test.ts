@@ -1,4 +1,4 @@
-/** No client can compute the password of another client's session (decision 27). */
+/** No client can compute the password of another client's session (docs/design/clients.md). */
 import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import type { SessionId } from "../../spec/vocabulary.ts";

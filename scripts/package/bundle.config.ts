@@ -1,11 +1,11 @@
 /**
  * The configuration of rolldown, which bundles our own code into `build/bundle`, for the command
  * and for the exports of the package. Node needs longer to find and link the 320 modules of a
- * server than the server needs to start (decision 4).
+ * server than the server needs to start (docs/design/build.md).
  *
  * Each module is in exactly one file, called a chunk, which all entries share. So a process has one
  * set of error classes, and an entry loads only the modules that it imports. Libraries stay
- * outside, except for the part of effect that `zoetrope explain` uses (decision 2).
+ * outside, except for the part of effect that `zoetrope explain` uses (docs/design/build.md).
  */
 import { readFileSync } from "node:fs";
 import { isBuiltin } from "node:module";

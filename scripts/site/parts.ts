@@ -35,7 +35,7 @@ export const PARTS: Parts = {
       "docs/proof-argument.md",
     ],
     Evidence: ["docs/evidence", "docs/known-limits.md"],
-    Decisions: ["docs/decisions"],
+    Design: ["docs/design"],
     "The code": [
       "spec/README.md",
       "model-tests/README.md",
@@ -59,7 +59,7 @@ export const PARTS: Parts = {
 };
 
 /** Groups that are closed until the reader opens them, or is on one of their pages. */
-const COLLAPSED = ["Evidence", "Decisions", "The code"];
+const COLLAPSED = ["Evidence", "Design", "The code"];
 
 /** The pages that the parts name one by one. Some of them are outside `docs`. */
 export const NAMED_PAGES = Object.values(PARTS)

@@ -1,6 +1,6 @@
 /**
  * The rules for histories that an operator has copied, restored or run alone
- * (docs/decisions/0019-histories-are-compared.md). They keep two promises:
+ * (docs/design/lineage.md). They keep two promises:
  *
  * 1. Nothing that is done to a minority of the servers replaces the data of an intact majority.
  * 2. A server never drops a write that it knows was acknowledged: either its leader has it, or it

@@ -1,6 +1,6 @@
 /**
  * How the servers of an ensemble agree on its id. The id lets them recognize and ignore servers of
- * other ensembles, as etcd's cluster id does (docs/decisions/0016-an-ensemble-has-an-id.md).
+ * other ensembles, as etcd's cluster id does (docs/design/lineage.md).
  *
  * Two ids in one ensemble would lock members out, so the id is chosen by single-decree Paxos
  * ("Paxos Made Simple", section 2.2), carried in Zab's packets: the epoch is the ballot number,

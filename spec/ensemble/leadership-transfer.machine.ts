@@ -1,7 +1,7 @@
 /**
  * A leader passes the leadership to a follower, its *successor*, because an operator orders that or
  * because the server is being stopped. Apache ZooKeeper has nothing like it
- * (docs/decisions/0011-one-txn-more-for-the-successor.md).
+ * (docs/design/failover.md).
  *
  * The successor gets one txn more than all others, so it wins the election by the ordinary rules,
  * whatever its id is, and whether the servers are Zoetrope or Apache ZooKeeper. For Zab, this is a
@@ -10,7 +10,7 @@
  *
  * The chart has two parallel regions, `transfer` and `shutdown`. The second one lets any server
  * that is stopped send its clients away without failing a request
- * (docs/decisions/0020-a-stop-waits-for-a-pause.md). Every server runs the chart, in
+ * (docs/design/failover.md). Every server runs the chart, in
  * src/server/leadership-transfer.ts. Diagram: docs/charts/leadership-transfer.svg.
  */
 import { assign, setup, stateIn } from "xstate";

@@ -1,6 +1,6 @@
 /**
  * A lineage says who wrote which zxids of a history, like Couchbase's failover log
- * (docs/decisions/0019-histories-are-compared.md).
+ * (docs/design/lineage.md).
  *
  * Zab assumes that a zxid names one txn, because each epoch has one leader. Operators break this
  * assumption: a copy of a directory goes on with the zxids that its original uses too. The lineages

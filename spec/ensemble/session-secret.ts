@@ -1,6 +1,6 @@
 /**
  * How the servers of an ensemble come to share the secret from which they derive the passwords of
- * sessions (docs/decisions/0027-an-ensemble-has-a-secret.md).
+ * sessions (docs/design/clients.md).
  *
  * The secret is a part of an epoch's initial history: the leader sends it with NEWLEADER, and every
  * server stores it before `currentEpoch`. Each later leader has stored such an epoch, so it has the

@@ -58,7 +58,7 @@ export interface PeerContext extends PeerInput {
 
   /**
    * Whether recovery has found damaged files, which have not been set aside yet. The server then
-   * has no history (docs/decisions/0014-repair-from-peers.md).
+   * has no history (docs/design/repair.md).
    */
   readonly damaged: boolean;
 

@@ -1,5 +1,5 @@
 /**
- * Damage and repair as abstract actions (docs/decisions/0014-repair-from-peers.md).
+ * Damage and repair as abstract actions (docs/design/repair.md).
  *
  * Damage comes from outside, and can hit any number of servers at any time. All the rest is a
  * server's own decision, and can be wrong: a server may raise an alarm although its files are

@@ -4,7 +4,7 @@
  *
  * Apache ZooKeeper closes every connection when a server loses its leader. Here the client stays
  * connected, and its request outlives the leader
- * (docs/decisions/0009-clients-stay-when-a-leader-goes.md). The chart decides whether a write may
+ * (docs/design/failover.md). The chart decides whether a write may
  * be sent to the next leader without taking effect twice. A *role* is the server's term under one
  * leader.
  *

@@ -5,7 +5,7 @@
  *
  * Apache ZooKeeper closes every connection when a role ends. Here sessions stay connected while the
  * next leader is elected: their reads continue, and their writes wait
- * (docs/decisions/0009-clients-stay-when-a-leader-goes.md). In every state, the owner of an
+ * (docs/design/failover.md). In every state, the owner of an
  * ephemeral node is answered only while its lease lasts (lease-renewal.machine.ts). Diagram:
  * docs/charts/serving.svg.
  */

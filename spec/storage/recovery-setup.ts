@@ -72,7 +72,7 @@ export interface RecoveryInput {
 
   /**
    * Whether the other servers are a quorum without this one, so that they can replace its files
-   * (decision 14).
+   * (docs/design/repair.md).
    */
   readonly mayRepair: boolean;
 

@@ -13,7 +13,7 @@
  *   next recovery finds it.
  * - A damaged member of an ensemble starts without a history and without a vote, but keeps its
  *   promise (acceptedEpoch). Its files are set aside (renamed) only when it has found a leader, and
- *   after the disk says that it has no vote (decision 14).
+ *   after the disk says that it has no vote (docs/design/repair.md).
  *
  * Differences from Apache ZooKeeper (docs/differences/storage.md):
  * a torn write at the end of the log

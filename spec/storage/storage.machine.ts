@@ -6,7 +6,8 @@
  * jobs may overlap, but none of them runs while the history is loaded or replaced by a leader's.
  * src/server/persistence/storage.ts performs the effects.
  *
- * Sources: FileTxnSnapLog, PurgeTxnLog; TigerBeetle's scrubber; decision 14. Diagram: storage.
+ * Sources: FileTxnSnapLog, PurgeTxnLog; TigerBeetle's scrubber; docs/design/repair.md.
+ * Diagram: storage.
  */
 import { assign, setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";

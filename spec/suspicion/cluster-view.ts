@@ -1,7 +1,7 @@
 /**
  * What a server concludes from the heartbeats of the other members: whether its leader works,
  * whether a quorum would replace that leader, and who can lead if votes cannot decide it
- * (docs/decisions/0013-heartbeats-and-suspicion.md).
+ * (docs/design/failure-detection.md).
  *
  * At each heartbeat interval, or *beat*, a server collects a `ClusterView`. From it, `statusOf`
  * computes the server's next heartbeat, and `verdictOf` an event for suspicion.machine.ts. These

@@ -1,7 +1,7 @@
 /**
  * Finds out whether this server's tree has diverged from the ensemble's, for example by a flipped
  * bit. A server whose tree has diverged gives it up and gets the leader's
- * (docs/decisions/0014-repair-from-peers.md).
+ * (docs/design/repair.md).
  *
  * Each txn carries the digest of the leader's tree after that txn, and every server compares it
  * with the digest of its own tree. A difference does not tell which of the two is wrong. So the

@@ -2,7 +2,7 @@
  * When a server gives up a leader whose connection is still open. A machine can freeze without
  * closing a socket. Apache ZooKeeper then waits for syncLimit; this chart replaces such a leader
  * soon after `zoetrope.suspectAfter`, but keeps one that is merely slow
- * (docs/decisions/0013-heartbeats-and-suspicion.md).
+ * (docs/design/failure-detection.md).
  *
  * 1. *Failure detector*: a follower suspects a leader that has been silent for `suspectAfter`.
  * 2. *Check quorum*: a leader that hears no quorum says so, and is suspected too.

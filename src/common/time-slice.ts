@@ -1,6 +1,6 @@
 /**
  * Bounds the time that one kind of work takes in a turn of the event loop
- * (docs/decisions/0023-a-turn-is-bounded-by-the-clock.md).
+ * (docs/design/scheduling.md).
  */
 import { type Threshold, threshold } from "./threshold.ts";
 

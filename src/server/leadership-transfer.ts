@@ -1,6 +1,6 @@
 /**
  * Passes the leadership to a chosen follower, on an operator's order or before a leader is stopped
- * (docs/decisions/0011-one-txn-more-for-the-successor.md).
+ * (docs/design/failover.md).
  *
  * The leader lets new requests wait until everything is committed. It then sends one more txn,
  * which changes nothing, to the successor alone, and steps down. The successor has the longest

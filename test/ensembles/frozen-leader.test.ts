@@ -1,4 +1,4 @@
-/** A leader that is frozen closes no socket (decision 13). */
+/** A leader that is frozen closes no socket (docs/design/failure-detection.md). */
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { connect } from "./one-session.ts";

@@ -1,4 +1,7 @@
-/** A txn that takes longer than `zoetrope.suspectAfter` costs no election (decision 13). */
+/**
+ * A txn that takes longer than `zoetrope.suspectAfter` costs no election
+ * (docs/design/failure-detection.md).
+ */
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";

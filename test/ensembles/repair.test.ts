@@ -1,4 +1,4 @@
-/** Damaged and lost files, and whole ones that look so (decision 14). */
+/** Damaged and lost files, and whole ones that look so (docs/design/repair.md). */
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

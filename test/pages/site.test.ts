@@ -94,7 +94,7 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
     const addresses = {
       serversFromDns: "api/zoetrope.html#serversfromdns",
       connection_throttle_fill_count: "zoo-cfg.html#throttling-of-new-connections",
-      "fuzzy snapshots slices": "decisions/0005-fuzzy-snapshots-in-slices.html",
+      "fuzzy snapshots slices": "design/scheduling.html#fuzzy-snapshots-in-slices",
     };
     await open("");
 

@@ -5,8 +5,8 @@
  *
  * A session's lease is the time in which its server knows that the session cannot expire. The
  * server renews leases by reporting its active clients to the leader, and disconnects a client
- * whose lease is not renewed by a deadline (decision 9). An output in the lane "error:" is never
- * expected: it names something that no version of the chart may do.
+ * whose lease is not renewed by a deadline (docs/sessions.md). An output in the lane "error:" is
+ * never expected: it names something that no version of the chart may do.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
@@ -262,7 +262,7 @@ export class LeaseHarness extends RecordingHarness {
     return null;
   }
 
-  /** Decision 9: after half of the timeout, if the leader has not answered for 1.2 s. */
+  /** After half of the timeout, if the leader has not answered for 1.2 s (docs/sessions.md). */
   #deadlineOf({ lease, timeoutMs }: ClientConnection): number {
     return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + 1200);
   }

@@ -62,7 +62,7 @@ export function expectedRead(request: Request, reader: Reader): Answer {
   switch (request.type) {
     case OpCode.sync:
       // Zoetrope's client can ask in the path whether a quorum has confirmed the sync. All
-      // simulated leaders are Zoetrope, so the answer is yes (docs/decisions, number 12).
+      // simulated leaders are Zoetrope, so the answer is yes (docs/design/clients.md).
       return { path: request.path?.replace(/(\/zoetrope-confirmed)\?$/, "$1!") ?? null };
 
     case OpCode.whoAmI:

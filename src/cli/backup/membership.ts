@@ -21,8 +21,8 @@ import { runJob } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
 
 /**
- * Makes the server count as damaged, so that it has no vote and is repaired (decision 14). It
- * renames its files only when a quorum of other servers has a leader.
+ * Makes the server count as damaged, so that it has no vote and is repaired
+ * (docs/design/repair.md). It renames its files only when a quorum of other servers has a leader.
  */
 export async function revokeVote(directory: DataDirectory): Promise<void> {
   const { disk } = directory;

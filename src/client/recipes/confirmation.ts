@@ -1,6 +1,6 @@
 /**
  * How the holder of a lock renews its lease: it asks a quorum of the servers to confirm that its
- * session is alive (docs/decisions/0012-a-client-that-is-cut-off.md).
+ * session is alive (docs/design/clients.md).
  *
  * With T as the session timeout, a holder asks every T/5, and gives the lock up 3T/5 after it sent
  * the last request that was confirmed. The servers cannot have expired the session by then. So a

@@ -1,5 +1,6 @@
 /**
- * An extension of the client protocol that remains compatible with Apache ZooKeeper (decision 12).
+ * An extension of the client protocol that remains compatible with Apache ZooKeeper
+ * (docs/design/clients.md).
  *
  * A client that holds a lock wants to know that a quorum has confirmed its `sync`, and that the
  * answer carries a lease: a time in which its session cannot expire. The client asks by syncing the

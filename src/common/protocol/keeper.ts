@@ -1,7 +1,7 @@
 /**
  * The requests that ClickHouse Keeper adds to ZooKeeper's client protocol (ClickHouse's
  * ZooKeeperCommon.cpp). A server takes them only with `zoetrope.keeperExtensions`; see
- * docs/decisions/0022-keeper-extensions.md.
+ * docs/design/clients.md.
  */
 import {
   bool,

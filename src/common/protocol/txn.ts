@@ -412,9 +412,9 @@ export const MOVE_CXID = -16;
 
 /**
  * Whether the txn records that a session has moved to a new connection. In an ensemble, a client
- * that resumes its session is answered only after such a txn (decision 9). It has the form of an
- * error txn, so that Apache ZooKeeper's servers and tools can read it, and it changes nothing
- * there.
+ * that resumes its session is answered only after such a txn (docs/sessions.md). It has the
+ * form of an error txn, so that Apache ZooKeeper's servers and tools can read it, and it changes
+ * nothing there.
  */
 export function isSessionMove({ cxid, body }: Txn): boolean {
   return cxid === MOVE_CXID && body.type === OpCode.error && body.err === ErrorCode.SESSIONMOVED;

@@ -126,13 +126,18 @@ export class ServerCounters {
   readonly observerSyncMs = new Distribution();
   readonly electionMs = new Distribution();
   elections = 0;
-  /** How often this server suspected its leader of having failed (decision 13). */
+  /**
+   * How often this server suspected its leader of having failed (docs/design/failure-detection.md).
+   */
   leaderSuspicions = 0;
   /** How often this server ended its role because of such a suspicion. */
   leadersAbandoned = 0;
   /** How often heartbeats decided an election that votes could not decide. */
   leaderAppointments = 0;
-  /** How often this server set its damaged files aside, to get its leader's data (decision 14). */
+  /**
+   * How often this server set its damaged files aside, to get its leader's data
+   * (docs/design/repair.md).
+   */
   repairs = 0;
   /** How often the scrubber has read all files of the running server, and found them whole. */
   scrubRounds = 0;

@@ -3,7 +3,7 @@
  * lock is flock(2) on a file in the directory, held by an open file descriptor, so the operating
  * system releases it however the process ends. Node cannot call flock itself, so a child process
  * does so on an inherited descriptor; the lock remains with our process. See
- * docs/decisions/0007-directory-lock.md.
+ * docs/design/deployment.md.
  */
 import { spawnSync } from "node:child_process";
 import {

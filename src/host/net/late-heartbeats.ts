@@ -1,5 +1,6 @@
 /**
- * Keeps a server that is busy with one long txn from being suspected (decision 13).
+ * Keeps a server that is busy with one long txn from being suspected
+ * (docs/design/failure-detection.md).
  *
  * Such a server misses its beats, but its loops report progress (src/common/progress.ts). When a
  * heartbeat is overdue at such a report, the last one is sent again with a longer interval. The

@@ -15,7 +15,7 @@ import { type OnData, sharedBufferServer, sharedBufferSocket } from "./shared-re
  */
 export type OnAccepted = (socket: Socket, tls: TlsPeer | null) => void;
 
-/** For this long, other work waits while clients keep connecting (decision 23). */
+/** For this long, other work waits while clients keep connecting (docs/design/scheduling.md). */
 export const ACCEPT_SLICE_MS = { value: 100 };
 
 /** The event that a transport's server emits when it takes up a TLS handshake that has waited. */

@@ -48,7 +48,10 @@ export interface Settings
   readonly electionPortBindRetry: number;
   /** The time limit for connecting to another server's election port. */
   readonly cnxTimeoutMs: number;
-  /** The silence after which a leader is suspected (decision 13); 0: only syncLimit. */
+  /**
+   * The silence after which a leader is suspected (docs/design/failure-detection.md); 0: only
+   * syncLimit.
+   */
   readonly suspectAfterMs: number;
   /** Whether the ports for other servers listen on all addresses, not only the listed one. */
   readonly quorumListenOnAllIps: boolean;

@@ -1,6 +1,7 @@
 /**
  * The commit mark is the file `lastCommitted`. It names the last txn that is known to be both
- * committed and durable in this server's log (decision 14). It has two uses after a restart:
+ * committed and durable in this server's log (docs/design/repair.md). It has two uses after a
+ * restart:
  *
  * - A committed txn is never removed from a log. So a log that ends before this one is damaged,
  *   even if its end looks like an interrupted write.

@@ -3,8 +3,9 @@
  * Each has one line with three words, of which the last is the Adler-32 of the others in
  * hexadecimal.
  *
- * - `ensembleId` (decision 16): the id; "decided", or the epoch in which it was only proposed.
- * - `sessionSecret` (decision 27): the key; "used" or "unused".
+ * - `ensembleId` (docs/design/lineage.md): the id; "decided", or the epoch in which it was only
+ *   proposed.
+ * - `sessionSecret` (docs/design/clients.md): the key; "used" or "unused".
  *
  * A damaged file counts as missing, because a wrong id would lock this server out of its ensemble,
  * and a wrong secret would lock out its clients.

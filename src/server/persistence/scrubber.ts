@@ -1,7 +1,8 @@
 /**
  * Finds damage in the files of a running server before a restart needs them (`storage.scrubber`;
- * decision 14, after TigerBeetle's scrubber). The tree in memory is a good copy, so the scrubber
- * can repair what it finds. A round has up to three jobs, each a state of the storage chart:
+ * docs/design/repair.md, after TigerBeetle's scrubber). The tree in memory is a good copy, so the
+ * scrubber can repair what it finds. A round has up to three jobs, each a state of the storage
+ * chart:
  *
  * 1. Verify: list the files. If a reading is due, read them all slowly and check their checksums.
  * 2. Cover: after damage, take a snapshot, so that no recovery needs the damaged file any more.

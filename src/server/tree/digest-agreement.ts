@@ -1,7 +1,7 @@
 /**
  * How a tree's digest compared with the leader's, which each txn carries. Servers exchange this in
  * heartbeats, so that a quorum can tell whose tree is wrong
- * (docs/decisions/0014-repair-from-peers.md). A "dissent" is the first txn at which the two digests
+ * (docs/design/repair.md). A "dissent" is the first txn at which the two digests
  * differed.
  */
 import type { OwnComparison } from "../../../spec/suspicion/divergence.ts";

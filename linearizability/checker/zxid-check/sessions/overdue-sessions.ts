@@ -59,7 +59,8 @@ export function checkOverdueSessions(
   const replacedAt = leaders.slice(1).at(-1)?.t ?? Number.NEGATIVE_INFINITY;
 
   for (const [session, { last, timeoutMs }] of gone) {
-    // After a suspected leader was replaced, timeouts begin only after syncLimit (decision 13).
+    // After a suspected leader was replaced, timeouts begin only after syncLimit
+    // (docs/design/failure-detection.md).
     const mayBeProlonged = replacedAt > last.t - syncLimitMs * 1000;
     const allowedMs = timeoutMs + Math.max(timeoutMs, mayBeProlonged ? syncLimitMs : 0);
     const isOverdue = (at: number): boolean =>

@@ -1,6 +1,6 @@
 /**
  * The encoding of heartbeats, by which Zoetrope's servers notice quickly that a leader has failed
- * (decision 13). Apache ZooKeeper has none.
+ * (docs/design/failure-detection.md). Apache ZooKeeper has none.
  *
  * Heartbeats share the election port with the notifications of leader election, and are framed like
  * them. Where a notification begins with its sender's state, a heartbeat has `HEARTBEAT_MARK`. A

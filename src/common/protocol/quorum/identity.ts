@@ -1,7 +1,8 @@
 /**
- * How the id of an ensemble travels in the packets between servers (decision 16). With it, a server
- * recognizes and ignores servers of another ensemble. Apache ZooKeeper has no such id, so the id is
- * put only in places that Apache's servers ignore: in a comment line, or after the known fields.
+ * How the id of an ensemble travels in the packets between servers (docs/design/lineage.md). With
+ * it, a server recognizes and ignores servers of another ensemble. Apache ZooKeeper has no such id,
+ * so the id is put only in places that Apache's servers ignore: in a comment line, or after the
+ * known fields.
  */
 import type { Identity } from "../../../../spec/ensemble/identity.ts";
 import type { Epoch, ServerId } from "../../../../spec/vocabulary.ts";

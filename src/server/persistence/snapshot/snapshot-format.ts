@@ -10,7 +10,7 @@
  * ```
  *
  * Apache ZooKeeper sets the dbid to -1 and never reads it. We store the id of the ensemble there,
- * so that the id is wherever an operator copies the data (decision 16).
+ * so that the id is wherever an operator copies the data (docs/design/lineage.md).
  *
  * Apache ZooKeeper writes the last zxid since 3.9; we only read it. The optional sections have no
  * type field, and are distinguished by their lengths.

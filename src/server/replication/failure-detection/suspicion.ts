@@ -1,6 +1,6 @@
 /**
  * Notices within seconds that a leader or a disk has failed, where Apache ZooKeeper waits for
- * syncLimit (docs/decisions/0013-heartbeats-and-suspicion.md).
+ * syncLimit (docs/design/failure-detection.md).
  *
  * Servers exchange heartbeats on their election connections, once per "beat" (400 ms by default).
  * At each beat, this class collects what the server knows of itself and of the others, and draws a

@@ -258,7 +258,7 @@ export class OwnHistory implements RoleHistory {
       return;
     }
 
-    // A leader makes way for a server that has only accepted a later epoch (decision 14).
+    // A leader makes way for a server that has only accepted a later epoch (docs/design/repair.md).
     if (currentEpoch <= epoch) return;
     logger({
       level: "error",

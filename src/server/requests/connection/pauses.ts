@@ -1,6 +1,6 @@
 /**
  * Finds the moment at which a server that is stopping can close a client's connection without
- * failing a request (docs/decisions/0020-a-stop-waits-for-a-pause.md).
+ * failing a request (docs/design/failover.md).
  *
  * ZooKeeper's protocol has no way to announce a close. A request that the client sends while the
  * close is on its way ends with ConnectionLoss. So the server looks for a moment at which the next

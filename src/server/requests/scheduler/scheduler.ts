@@ -11,7 +11,7 @@
  * - A request that was read and cannot be executed yet is *deferred*. Its connection is paused, and
  *   the request is executed first when the connection is resumed.
  *
- * docs/decisions/0023-a-turn-is-bounded-by-the-clock.md gives the reasons.
+ * docs/design/scheduling.md gives the reasons.
  */
 
 import { assert } from "../../../common/assert.ts";
