@@ -1,6 +1,6 @@
 /**
  * The first part of the proof of Zab: what holds of each single epoch, and of each single server.
- * across-epochs.proof.ts builds on it, and docs/proof.md tells the whole argument in prose.
+ * across-epochs.proof.ts builds on it, and docs/proof-argument.md tells the whole argument.
  *
  * The solver proves the `invariants` of each lemma by induction over all actions, and its
  * `theorems` directly, from only what the lemma `uses`. Theorems whose names are one word, such as

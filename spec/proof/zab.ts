@@ -3,7 +3,7 @@
  * This file has discovery, broadcast and recovery. synchronization.ts has the phase between the
  * first two, repair.ts has damaged files, and zab-state.ts declares the state. Step numbers such as
  * f.1.2 are those of "Zab: High-performance broadcast for primary-backup systems" (DSN 2011).
- * docs/proof.md tells the argument of the proof.
+ * docs/proof-argument.md tells the argument of the proof.
  *
  * An action can happen for any values of its `params` for which all its `guards` hold, and then has
  * all its `effects` at once. The logical variables: s is a server, l a leader, d and e are epochs,
