@@ -190,3 +190,20 @@ test("a history that needs a long search has no value that nobody wrote", () => 
   ];
   expect(checkForeign(kv(...events) + kv(...get), "kv", "edn").verdict).toBe("valid");
 });
+
+test("long values that differ only at their ends are different states", () => {
+  const [a, b] = ["a", "b"].map((end) => `${"x".repeat(1000)}${end}`);
+  const appends = (type) =>
+    [a, b].map(
+      (value, i) => `:process ${i}, :type :${type}, :f :append, :key "k", :value "${value}"`,
+    );
+  const verdictOf = (value) => {
+    const get = [
+      ':process 9, :type :invoke, :f :get, :key "k", :value nil',
+      `:process 9, :type :ok, :f :get, :key "k", :value "${value}"`,
+    ];
+    return checkForeign(kv(...appends("invoke"), ...appends("ok"), ...get), "kv", "edn").verdict;
+  };
+
+  expect([a + b, b + a, a + a].map(verdictOf)).toEqual(["valid", "valid", "violation"]);
+});

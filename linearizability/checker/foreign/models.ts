@@ -2,9 +2,10 @@
  * The sequential models against which histories of other tools, such as Jepsen, are searched: a
  * compare-and-set register, and one value of a key-value store that supports append.
  */
+import { hash } from "node:crypto";
 import { mix } from "../search/state-cache.ts";
 import type { Model } from "../search/wgl.ts";
-import type { ForeignOperation, Scalar } from "./events.ts";
+import { type ForeignOperation, isRead, type Scalar } from "./events.ts";
 
 export type State = Scalar;
 
@@ -21,9 +22,12 @@ export abstract class ForeignModel implements Model {
   readonly #before: HashedState[] = [];
   #now: HashedState;
 
+  /** By operation: what stands for its value in the hash, once the operation has been tried. */
+  readonly #hashedTexts: string[] = [];
+
   constructor(operations: readonly ForeignOperation[], initial: State) {
     this.operations = operations;
-    this.#now = hashed(initial);
+    this.#now = withText(initial, emptyHashOf(initial), String(initial));
   }
 
   /** The state after the operation; undefined if the operation is not possible. */
@@ -36,11 +40,11 @@ export abstract class ForeignModel implements Model {
     if (next === undefined) return false;
 
     this.#before.push(now);
-    if (operation.f === "append") {
-      this.#now = withText(next, now, String(operation.argument));
-    } else if (next !== now.state) {
-      this.#now = hashed(next);
-    }
+    if (isRead(operation)) return true;
+
+    const isAppend = operation.f === "append";
+    this.#hashedTexts[index] ??= shortened(isAppend ? operation.argument : next);
+    this.#now = withText(next, isAppend ? now : emptyHashOf(next), this.#hashedTexts[index]);
     return true;
   }
 
@@ -61,8 +65,19 @@ export abstract class ForeignModel implements Model {
   }
 }
 
-function hashed(state: State): HashedState {
-  return withText(state, { high: typeof state === "string" ? 1 : 2, low: 3 }, String(state));
+function emptyHashOf(state: State): Omit<HashedState, "state"> {
+  return { high: typeof state === "string" ? 1 : 2, low: 3 };
+}
+
+const MAX_HASHED_LENGTH = 64;
+
+/**
+ * A long value is replaced by its digest, so that a step takes the same time for values of any
+ * length. If other pieces make up the same value, the search merely visits that state again.
+ */
+function shortened(value: unknown): string {
+  const text = String(value);
+  return text.length > MAX_HASHED_LENGTH ? `\0${hash("sha256", text, "base64")}` : text;
 }
 
 /** Continues a hash with more text, so that an append need not read the whole value. */

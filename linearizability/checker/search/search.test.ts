@@ -349,13 +349,14 @@ test("the attempts for one writer and one reader grow only with the number of op
   expect(search.steps).toBeLessThan(10 * count);
 });
 
-test("a read of what nobody wrote is a violation, however many writes timed out", () => {
+test("a read of what nobody wrote there is a violation, however many writes timed out", () => {
   const write = (i: number) => ({
     kind: "invoke",
     id: 100 + i,
     proc: 100 + i,
     ...setData("/a", `${i}`),
   });
+  const elsewhere = [setData("/a", "other"), create("/b", "nobody", "persistent")];
   const read = (id: number, data: string) => [
     { kind: "invoke", id, proc: 1, op: "getData", args: { path: "/a" } },
     { kind: "ok", id, res: { data } },
@@ -365,6 +366,7 @@ test("a read of what nobody wrote is a violation, however many writes timed out"
     { kind: "ok", id: 1, res: { path: "/a" } },
     ...Array.from({ length: 60 }, (_, i) => write(i)),
     ...Array.from({ length: 20 }, (_, i) => read(200 + i, `${3 * i}`)).flat(),
+    { kind: "invoke", id: 2, proc: 2, op: "multi", args: { ops: elsewhere } },
     ...read(300, "nobody"),
   ]);
 
