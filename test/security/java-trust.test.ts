@@ -163,6 +163,12 @@ function splitRecords(port: number): Server {
   });
 }
 
+/** A version 1 certificate has no key identifier, and OpenSSL picks the first CA of that name. */
+function cannotNameItsIssuer({ hasKeyIds, namesake, oddities }: ChainCase): boolean {
+  const hasVersion1 = oddities.some(([, oddity]) => oddity === "has version 1");
+  return hasVersion1 && hasKeyIds && namesake === "first";
+}
+
 /** Makes a real handshake with a peer in this role. Returns "trusted", or our log's reason. */
 async function ourVerdict(chain: Chain, peer: TlsRole): Promise<string> {
   writeFileSync(settings.trustStoreLocation, chain.trusted.join(""));
@@ -227,7 +233,8 @@ test.skipIf(!javaCompiler)(
       // Java sorts out certificates that do not belong to the chain, and we may refuse them.
       const isDocumented =
         chosen.oddities.some(([, oddity]) => DOCUMENTED[oddity]?.test(ours)) ||
-        (chosen.hasDecoy && ours.includes("was rejected"));
+        (chosen.hasDecoy && ours.includes("was rejected")) ||
+        (cannotNameItsIssuer(chosen) && ours.includes("issue certificates with key identifiers"));
 
       // Only our own validator can accept these chains, and it does not check name constraints.
       const needsOwnValidator =
@@ -259,6 +266,25 @@ test.for([
   const chain = buildChain({ ...CORRECT, hasKeyIds: true, namesake, oddities: [[1, oddity]] });
   expect(await ourVerdict(chain, "client")).toBe(TRUSTED);
 });
+
+test.for([
+  ["last", TRUSTED],
+  ["first", "issue certificates with key identifiers"],
+] as const)(
+  "a version 1 certificate, with a new root as the %s: %s",
+  async ([namesake, verdict]) => {
+    const oddities = [[0, "has version 1"]] as const;
+    const chain = buildChain({
+      ...CORRECT,
+      intermediates: 0,
+      trustedDepth: 1,
+      hasKeyIds: true,
+      namesake,
+      oddities,
+    });
+    expect(await ourVerdict(chain, "client")).toContain(verdict);
+  },
+);
 
 test("a CA cannot evade its name constraints with a wildcard, although Java lets it", async () => {
   const chosen = underIssuer("permits only other names", "has only a wildcard as its common name");
