@@ -14,7 +14,7 @@ export const USES: Readonly<Record<string, Use>> = {
   start: {
     line:
       "npm start -- --client-port $PORT > start.log 2>&1 & " +
-      'until grep -q "127.0.0.1:$PORT" start.log || ! kill -0 $!; do sleep 1; done; ' +
+      'until grep -q "Zoetrope is running" start.log || ! kill -0 $!; do sleep 1; done; ' +
       "cat start.log; bin/zoetrope cli -server 127.0.0.1:$PORT create /greeting hello",
     prints: "Created /greeting",
   },
