@@ -35,7 +35,7 @@ export const PICTURES: readonly Picture[] = [
     async take(page, path) {
       const { drawnFiles, writeFiles } = await import("../diagrams/files.ts");
       writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
-      const selection = `#leader/${encodeURIComponent("leading.broadcast ACK#0")}`;
+      const selection = `#leader/${encodeURIComponent("leading.broadcast ACK")}`;
 
       await page.setViewportSize({ width: 1380, height: 1060 });
       await page.goto(pathToFileURL(inCheckout("build/charts/index.html")).href + selection);
