@@ -112,7 +112,11 @@ async function layOutBase(root: string): Promise<void> {
 
     const { stdout: linked } = await execa("ldd", [file], { reject: false });
     for (const library of linked.match(/\/\S+/g) ?? []) {
-      const copy = join(root, library.replace(/^(\/usr)?/, "/usr"));
+      // The image has no ld.so.conf, so its loader searches only the standard folders.
+      const isStandard = /^(\/usr)?\/lib(64)?\//.test(library);
+      const copy = isStandard
+        ? join(root, library.replace(/^(\/usr)?/, "/usr"))
+        : join(root, "usr/lib", basename(library));
       if (!existsSync(copy)) cpSync(library, copy, { dereference: true });
     }
   }
