@@ -177,6 +177,29 @@ test("the parts of one turn's output leave together, and their slabs are release
   await expect.poll(() => pool.freeBytes).toBe(2 * 1024);
 });
 
+test("a write leaves a TLS socket corked while its peer's certificate is not checked", async () => {
+  const sent = [];
+  const stream = new Duplex({
+    read: () => {},
+    write: (chunk, _, done) => {
+      sent.push(chunk.toString());
+      done();
+    },
+  });
+  Object.assign(stream, { encrypted: true }).cork();
+  const connecting = vi.spyOn(plain, "connect").mockReturnValue(stream);
+  onTestFinished(() => connecting.mockRestore());
+
+  const { sockets: host } = sockets();
+  host.connect({ socket: 2, host: "127.0.0.1", port: 1, to: "quorum", timeoutMs: 1000 });
+  const slab = Object.assign(new SlabPool(), { poison: 0xff }).take(256);
+  host.write(2, slab.memory.subarray(0, slab.memory.write("secret")), slab);
+  expect(sent).toEqual([]);
+
+  stream.uncork();
+  expect(sent).toEqual(["secret"]);
+});
+
 test("a connection that this server closes while output waits is reported without an error", async () => {
   const [port] = await freePorts(1);
   const { sockets: host, inputs } = sockets();
