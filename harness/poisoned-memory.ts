@@ -6,7 +6,7 @@
  */
 import type { Zxid } from "../spec/vocabulary.ts";
 import { type Slab, slabPool } from "../src/common/io/slab.ts";
-import { EntryMemory } from "../src/server/replication/replica/entry-memory.ts";
+import { EntryMemory, hasOwnSlab } from "../src/server/replication/replica/entry-memory.ts";
 import type { VirtualClock } from "../src/testing/host/clock.ts";
 import type { MemoryRules, SocketWrites } from "../src/testing/host/sim-host.ts";
 import type { Random } from "../src/testing/random.ts";
@@ -14,13 +14,16 @@ import type { Random } from "../src/testing/random.ts";
 /** A byte that occurs in no request of the tests. */
 const POISON = 0xa5;
 
-/** Each entry is overwritten when it is removed, even if others in its slab are still needed. */
+/**
+ * An entry is overwritten when it is removed, even if others in its slab are still needed. The pool
+ * overwrites an entry that has its own slab, once the log and the links have released it too.
+ */
 export class PoisonedEntryMemory extends EntryMemory {
   #inUse: { readonly zxid: Zxid; readonly entry: Buffer }[] = [];
 
   override keep(zxid: Zxid, entry: Buffer): Buffer {
     const kept = super.keep(zxid, entry);
-    this.#inUse.push({ zxid, entry: kept });
+    if (!hasOwnSlab(kept)) this.#inUse.push({ zxid, entry: kept });
     return kept;
   }
 
@@ -90,6 +93,10 @@ const MAX_LATE_MS = 5;
  */
 export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
   slabPool.poison = POISON;
+
+  // No host trims the pool here, so earlier runs would leave it no room to retain slabs.
+  slabPool.clear();
+
   return {
     created: (server) => {
       Object.assign(server.replica.committedLog, { memory: new PoisonedEntryMemory() });

@@ -5,11 +5,7 @@
 
 import { JuteWriter } from "../../../src/common/protocol/jute/jute-writer.ts";
 import { encodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
-import {
-  logHeader,
-  putRecord,
-  RECORD_OVERHEAD_BYTES,
-} from "../../../src/server/persistence/log/log-format.ts";
+import { logHeader, writeRecord } from "../../../src/server/persistence/log/log-format.ts";
 import { Database } from "../../../src/server/tree/database.ts";
 
 /**
@@ -33,10 +29,8 @@ export function logOf(txns: readonly Txn[]): Buffer {
   const writer = new JuteWriter();
   for (const txn of txns) {
     encodeTxn(writer, txn);
-    const entry = writer.take();
-    const record = Buffer.alloc(entry.length + RECORD_OVERHEAD_BYTES);
-    putRecord(record, 0, entry);
-    parts.push(record);
+    writeRecord(writer, writer.take());
+    parts.push(writer.take());
   }
   return Buffer.concat(parts);
 }

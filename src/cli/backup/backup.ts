@@ -10,6 +10,7 @@
  */
 import { follows, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { Logger } from "../../common/io/environment.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { TXN_HEADER_BYTES } from "../../common/protocol/txn.ts";
 import {
   type LogFile,
@@ -21,9 +22,9 @@ import {
   LOG_END_BYTES,
   LOG_HEADER_BYTES,
   logHeader,
-  putRecord,
   RECORD_HEAD_BYTES,
   RECORD_OVERHEAD_BYTES,
+  writeRecord,
 } from "../../server/persistence/log/log-format.ts";
 import { leapsOver } from "../../server/persistence/log/log-replay.ts";
 import type { DataDirectory, LoggedEntry } from "./data-directory.ts";
@@ -455,11 +456,11 @@ function encodeRecords(
   { withLogHeader }: { withLogHeader: boolean },
 ): Buffer {
   const size = txns.reduce((sum, { entry }) => sum + entry.length + RECORD_OVERHEAD_BYTES, 0);
-  const bytes = Buffer.allocUnsafeSlow(size + (withLogHeader ? LOG_HEADER_BYTES : 0));
+  const writer = new JuteWriter(LOG_HEADER_BYTES + size);
 
-  let offset = withLogHeader ? logHeader(txns[0]!.previous).copy(bytes) : 0;
-  for (const { entry } of txns) offset = putRecord(bytes, offset, entry);
-  return bytes;
+  if (withLogHeader) writer.raw(logHeader(txns[0]!.previous));
+  for (const { entry } of txns) writeRecord(writer, entry);
+  return writer.take();
 }
 
 function differentHistoryAt(zxid: Zxid): Refusal {

@@ -14,12 +14,9 @@ import {
   treeAfter,
 } from "../../../harness/in-memory/storage-harness.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import {
-  logHeader,
-  putRecord,
-  RECORD_OVERHEAD_BYTES,
-} from "../../server/persistence/log/log-format.ts";
+import { logHeader, writeRecord } from "../../server/persistence/log/log-format.ts";
 import { FakeDisk, LOSES_UNSYNCED } from "../../testing/host/fake-disk.ts";
 import { Backup } from "./backup.ts";
 
@@ -42,12 +39,10 @@ function diskWith(logs: readonly (readonly TestTxn[])[], snapshotAt: number): Fa
   disk.put("snap", snapshot, writer.disk.files("snap").get(snapshot)!);
 
   for (const txns of logs) {
-    const records = txns.map(({ entry }) => {
-      const record = Buffer.alloc(entry.length + RECORD_OVERHEAD_BYTES);
-      putRecord(record, 0, entry);
-      return record;
-    });
-    disk.put("log", `log.${txns[0]!.zxid}`, Buffer.concat([logHeader(), ...records]));
+    const log = new JuteWriter();
+    log.raw(logHeader());
+    for (const { entry } of txns) writeRecord(log, entry);
+    disk.put("log", `log.${txns[0]!.zxid}`, log.take());
   }
   return disk;
 }

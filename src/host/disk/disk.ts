@@ -14,11 +14,13 @@
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
 import { dirname, join, resolve, sep } from "node:path";
+import { promisify } from "node:util";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { isTemporary } from "../../server/persistence/file-names.ts";
 import { createDirectory, syncDirectory } from "./directories.ts";
 import { isErrno, listFiles } from "./directory-listing.ts";
+import { sizeOf, writeAll } from "./gathering-write.ts";
 import { deflate, GunzipReader } from "./gzip.ts";
 import { type LogAppender, openAppender } from "./log-appender.ts";
 
@@ -164,14 +166,14 @@ export class NodeDisk {
     const file = this.#files.get(operation.paths[0]);
     if (file === undefined || file.appender === null || !file.synced) return false;
 
-    const { id, offset, sync, size, requires } = effect;
-    const isPlainWrite = size === undefined && requires === undefined && effect.bytes.length === 1;
+    const { id, offset, bytes, sync, size, requires } = effect;
+    const isPlainWrite = size === undefined && requires === undefined;
     if (!sync || !isPlainWrite) return false;
 
-    const bytes = effect.bytes[0]!;
-    if (bytes.length === 0 || !file.appender.canAppend(offset, bytes.length)) return false;
+    const length = sizeOf(bytes);
+    if (length === 0 || !file.appender.canAppend(offset, length)) return false;
 
-    file.end = Math.max(file.end, offset + bytes.length);
+    file.end = Math.max(file.end, offset + length);
     file.appender.append(bytes, offset, (error) => {
       this.#finish(operation, error === null ? { type: "DISK_DONE", id } : failed(id, error));
     });
@@ -315,7 +317,7 @@ export class NodeDisk {
 
     // Apache ZooKeeper does not start on a log of only zeros. So the padding follows the bytes, in
     // case this process is killed in between.
-    await writeAll(handle, bytes, offset);
+    await promisify(writeAll)(handle.fd, bytes, offset);
     if (size !== undefined && (await handle.stat()).size < size) {
       await handle.truncate(size);
       file.size = size;
@@ -540,16 +542,6 @@ function openFile(
   return { handle, writable, appender: null, synced: false, end, size: 0 };
 }
 
-function sizeOf(bytes: readonly Buffer[]): number {
-  let size = 0;
-  for (const part of bytes) size += part.length;
-  return size;
-}
-
-const NOTHING_WRITTEN = Object.assign(
-  new Error("the operating system has written none of the bytes"),
-  { code: "EIO" },
-);
 const REMOVED = Object.assign(
   new Error("another program has removed the file while the server was using it"),
   { code: "ENOENT" },
@@ -586,36 +578,6 @@ async function readAll(
   }
 
   return bytes.subarray(0, used);
-}
-
-async function writeAll(
-  handle: FileHandle,
-  bytes: readonly Buffer[],
-  offset: number,
-): Promise<void> {
-  let left: readonly Buffer[] = bytes.filter((part) => part.length > 0);
-  let position = offset;
-
-  while (left.length > 0) {
-    const { bytesWritten } = await handle.writev(left, position);
-
-    // A full disk first writes fewer bytes, then fails. If neither happens, an error prevents an
-    // endless loop.
-    if (bytesWritten === 0) throw NOTHING_WRITTEN;
-
-    position += bytesWritten;
-    left = withoutFirst(left, bytesWritten);
-  }
-}
-
-/** The buffers without their first `count` bytes. */
-function withoutFirst(bytes: readonly Buffer[], count: number): readonly Buffer[] {
-  let left = count;
-  for (const [index, part] of bytes.entries()) {
-    if (left < part.length) return [part.subarray(left), ...bytes.slice(index + 1)];
-    left -= part.length;
-  }
-  return [];
 }
 
 async function unlinkIfThere(path: string): Promise<void> {

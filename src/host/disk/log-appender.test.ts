@@ -35,8 +35,11 @@ async function preallocated(
 }
 
 function append(appender: LogAppender, bytes: Buffer, offset: number): Promise<void> {
+  const middle = Math.floor(bytes.length / 2);
+  const parts = [bytes.subarray(0, middle), bytes.subarray(middle, -1), bytes.subarray(-1)];
+
   return new Promise((resolve, reject) => {
-    appender.append(bytes, offset, (error) => (error === null ? resolve() : reject(error)));
+    appender.append(parts, offset, (error) => (error === null ? resolve() : reject(error)));
   });
 }
 

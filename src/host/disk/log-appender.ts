@@ -6,8 +6,9 @@
  * and the cache would need a new page for every 4 KB. On a virtual machine, the host often has to
  * find and clear this memory first, which took more time than the rest of the write.
  */
-import { constants, write as writeAt } from "node:fs";
+import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
+import { type Done, NOTHING_WRITTEN, sizeOf, withoutFirst, writeAll } from "./gathering-write.ts";
 
 // ---- memory that is aligned to disk blocks, as O_DIRECT requires
 
@@ -70,16 +71,14 @@ function roundUpToBlocks(bytes: number): number {
 
 // ---- the appenders
 
-type Done = (error: NodeJS.ErrnoException | null) => void;
-
 export interface LogAppender {
   /** Whether this many bytes can be appended at this offset. */
   canAppend(offset: number, length: number): boolean;
   /**
-   * Calls `done` when the bytes are durable. Until then, `bytes` must not change, and no other
+   * Calls `done` when the bytes are durable. Until then, `parts` must not change, and no other
    * append may begin.
    */
-  append(bytes: Buffer, offset: number, done: Done): void;
+  append(parts: readonly Buffer[], offset: number, done: Done): void;
   close(): Promise<void>;
 }
 
@@ -124,8 +123,8 @@ class CachedAppender implements LogAppender {
     return true;
   }
 
-  append(bytes: Buffer, offset: number, done: Done): void {
-    writeAll(this.#handle.fd, bytes, 0, bytes.length, offset, done);
+  append(parts: readonly Buffer[], offset: number, done: Done): void {
+    writeAll(this.#handle.fd, parts, offset, done);
   }
 
   close(): Promise<void> {
@@ -209,9 +208,9 @@ class DirectAppender implements LogAppender {
     return offset === this.#end && roundUpToBlocks(offset + length) <= this.#size;
   }
 
-  append(bytes: Buffer, _offset: number, done: Done): void {
+  append(parts: readonly Buffer[], _offset: number, done: Done): void {
     this.#isWriting = true;
-    this.#appendFrom(bytes, 0, done);
+    this.#appendParts(parts, done);
   }
 
   async close(): Promise<void> {
@@ -220,34 +219,35 @@ class DirectAppender implements LogAppender {
     await this.#handle.close();
   }
 
-  /** Appends `bytes` from `from` on, in parts that fit into the aligned memory. */
-  #appendFrom(bytes: Buffer, from: number, done: Done): void {
+  /** Appends as many bytes as fit into the aligned memory, and then the rest. */
+  #appendParts(parts: readonly Buffer[], done: Done): void {
+    const size = sizeOf(parts);
     const memory = this.#memory;
     const keptBytes = this.#end % BLOCK_BYTES;
     const blockOffset = this.#end - keptBytes;
 
     // The new bytes go behind those that the last block already has.
-    const usedBytes = Math.min(keptBytes + bytes.length - from, MEMORY_BYTES);
-    const to = from + usedBytes - keptBytes;
-    bytes.copy(memory, keptBytes, from, to);
+    let usedBytes = keptBytes;
+    for (const part of parts) usedBytes += part.copy(memory, usedBytes);
+    const copiedBytes = usedBytes - keptBytes;
 
     // Zeros fill the last block, and after a small group also the blocks that are allocated ahead.
     let length = roundUpToBlocks(usedBytes);
-    if (bytes.length <= MAX_SMALL_GROUP_BYTES && blockOffset + length > this.#allocatedEnd) {
+    if (size <= MAX_SMALL_GROUP_BYTES && blockOffset + length > this.#allocatedEnd) {
       const lastBlockEnd = this.#size - (this.#size % BLOCK_BYTES);
       length = Math.min(length + ALLOCATE_AHEAD_BYTES, lastBlockEnd - blockOffset);
       this.#allocatedEnd = blockOffset + length;
     }
     memory.fill(0, usedBytes, length);
 
-    writeAll(this.#handle.fd, memory, 0, length, blockOffset, (error) => {
+    writeAll(this.#handle.fd, [memory.subarray(0, length)], blockOffset, (error) => {
       if (error === null) {
         // The used part of the last block moves to the front, for the next write.
-        this.#end += usedBytes - keptBytes;
+        this.#end += copiedBytes;
         memory.copyWithin(0, usedBytes - (usedBytes % BLOCK_BYTES), usedBytes);
 
-        if (to < bytes.length) {
-          this.#appendFrom(bytes, to, done);
+        if (copiedBytes < size) {
+          this.#appendParts(withoutFirst(parts, copiedBytes), done);
           return;
         }
       }
@@ -256,34 +256,4 @@ class DirectAppender implements LogAppender {
       done(error);
     });
   }
-}
-
-const NOTHING_WRITTEN = Object.assign(
-  new Error("the operating system has written none of the bytes"),
-  { code: "EIO" },
-);
-
-/**
- * Writes `bytes[from, to)` at `offset`, with several calls if necessary. A full disk first writes
- * fewer bytes, and then fails. If a call does neither, an error prevents an endless loop.
- */
-function writeAll(
-  fd: number,
-  bytes: Buffer,
-  from: number,
-  to: number,
-  offset: number,
-  done: Done,
-): void {
-  writeAt(fd, bytes, from, to - from, offset, (error, written) => {
-    if (error !== null) {
-      done(error);
-    } else if (written === 0) {
-      done(NOTHING_WRITTEN);
-    } else if (written < to - from) {
-      writeAll(fd, bytes, from + written, to, offset + written, done);
-    } else {
-      done(null);
-    }
-  });
 }

@@ -14,13 +14,18 @@ const MAX_BYTES = 4096;
 
 type Transfer = [bytes: Buffer, from: number, length: number, position: number];
 
+/** A single part is not copied, because a direct write needs its aligned memory. */
+function firstBlockOf(parts: Buffer[]): Buffer[] {
+  return [(parts.length === 1 ? parts[0] : Buffer.concat(parts)).subarray(0, MAX_BYTES)];
+}
+
 /** Replaces Node's functions by ones that transfer one block at most, until the test ends. */
 async function shortenTransfers(): Promise<void> {
   const handle = await open(process.execPath);
   await handle.close();
   const prototype = Object.getPrototypeOf(handle);
-  const { read, writev } = prototype;
-  const { write } = fs;
+  const { read } = prototype;
+  const { writev } = fs;
 
   const shortened = ([bytes, from, length, position]: Transfer): Transfer => [
     bytes,
@@ -31,15 +36,8 @@ async function shortenTransfers(): Promise<void> {
   vi.spyOn(prototype, "read").mockImplementation(function (this: FileHandle, ...args: unknown[]) {
     return read.apply(this, shortened(args as Transfer));
   });
-  vi.spyOn(prototype, "writev").mockImplementation(function (
-    this: FileHandle,
-    parts: unknown,
-    position: unknown,
-  ) {
-    return writev.call(this, [Buffer.concat(parts as Buffer[]).subarray(0, MAX_BYTES)], position);
-  });
-  vi.spyOn(fs, "write").mockImplementation((fd: number, ...args: unknown[]) =>
-    write(fd, ...shortened(args as Transfer), args.at(-1) as () => void),
+  vi.spyOn(fs, "writev").mockImplementation((fd, parts, position, done) =>
+    writev(fd, firstBlockOf(parts), position, done),
   );
   syncBuiltinESMExports();
 
@@ -68,7 +66,8 @@ test.for([undefined, 2 ** 17])(
       bytes: [content.subarray(0, 5000), content.subarray(5000, 10_000)],
     });
     for (let offset = 10_000; offset < length; offset += 10_000) {
-      await perform({ ...write, offset, bytes: [content.subarray(offset, offset + 10_000)] });
+      const group = content.subarray(offset, offset + 10_000);
+      await perform({ ...write, offset, bytes: [group.subarray(0, 12), group.subarray(12)] });
     }
 
     const stored = fs.readFileSync(join(dirs.log, "log.1")).subarray(0, length);

@@ -17,6 +17,11 @@ const MAX_LOOP_COPIED_BYTES = 32;
 /** Room for what follows the data in a reply, a packet or a txn. */
 const TAIL_BYTES = 128;
 
+/** Appends a message's value, which may be long, after the fields that a `JuteWriter` has got. */
+export interface ValueWriter {
+  raw(value: Buffer): void;
+}
+
 /**
  * Writes messages into a block of memory, called a *slab*, which grows when necessary. Offsets
  * count from the start of the current message, that is from the last `take` or `reset`.

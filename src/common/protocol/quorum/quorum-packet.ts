@@ -10,7 +10,7 @@ import type { Id, SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../assert.ts";
 import { ChunkQueue } from "../jute/chunk-queue.ts";
 import { intAt, JuteError, JuteReader } from "../jute/jute-reader.ts";
-import type { JuteWriter } from "../jute/jute-writer.ts";
+import type { JuteWriter, ValueWriter } from "../jute/jute-writer.ts";
 import { IdListMemo, NO_IDS } from "./id-list-memo.ts";
 
 /**
@@ -146,10 +146,12 @@ export function writeQuorumPacket(
   zxid: number,
   data: Buffer | null = null,
   authinfo: readonly Id[] | null = null,
+  values: ValueWriter = writer,
 ): void {
   writer.int(type);
   writer.long(zxid);
-  writer.buffer(data);
+  writer.int(data === null ? -1 : data.length);
+  if (data !== null) values.raw(data);
   writeIds(writer, authinfo);
 }
 
@@ -170,6 +172,7 @@ export function writeRequestPacket(
   { sessionId, cxid, op, body }: ForwardedRequest,
   authinfo: readonly Id[] | null,
   zxid = -1,
+  values: ValueWriter = writer,
 ): void {
   writer.int(PacketType.REQUEST);
   writer.long(zxid);
@@ -178,7 +181,7 @@ export function writeRequestPacket(
   writer.int64(sessionId);
   writer.int(cxid);
   writer.int(op);
-  writer.raw(body);
+  values.raw(body);
 
   writeIds(writer, authinfo);
 }

@@ -12,6 +12,7 @@
  * they a write that a crash has torn, or damage?
  */
 import { follows, NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { JuteWriter, ValueWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { ADLER_START, adler32 } from "../adler32.ts";
 
 export const LOG_HEADER_BYTES = 16;
@@ -91,19 +92,13 @@ export function isTornHeader(bytes: Buffer): boolean {
   return logHeader().subarray(0, fixedPart.length).equals(fixedPart);
 }
 
-/**
- * Writes the record of `entry` into `target` at `at`, where there must be room for it. Returns the
- * end of the record.
- */
-export function putRecord(target: Buffer, at: number, entry: Buffer): number {
-  const length = entry.length;
-  target.writeUInt32BE(0, at);
-  target.writeUInt32BE(adler32(ADLER_START, entry, 0, length), at + CHECKSUM_AT);
-  target.writeUInt32BE(length, at + RECORD_LENGTH_AT);
-  target.set(entry, at + RECORD_HEAD_BYTES);
-  target[at + RECORD_HEAD_BYTES + length] = END_OF_RECORD;
-
-  return at + RECORD_OVERHEAD_BYTES + length;
+/** Writes the record of this entry. */
+export function writeRecord(writer: JuteWriter, entry: Buffer, values: ValueWriter = writer): void {
+  writer.int(0);
+  writer.int(adler32(ADLER_START, entry, 0, entry.length));
+  writer.int(entry.length);
+  values.raw(entry);
+  writer.byte(END_OF_RECORD);
 }
 
 /**

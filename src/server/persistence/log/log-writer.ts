@@ -8,16 +8,16 @@
 import { NO_ZXID, ZERO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../common/assert.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
-import { type Slab, slabPool } from "../../../common/io/slab.ts";
+import { GatherWriter } from "../../../common/protocol/jute/gather-writer.ts";
 import { threshold } from "../../../common/threshold.ts";
 import type { DiskClient, WriteOptions } from "../disk-client.ts";
 import { logName } from "../file-names.ts";
 import { type Job, until } from "../job.ts";
 import type { StorageConfig, StorageCounters, StorageFailure } from "../storage-facts.ts";
-import { LOG_HEADER_BYTES, logHeader, putRecord, RECORD_OVERHEAD_BYTES } from "./log-format.ts";
+import { LOG_HEADER_BYTES, logHeader, RECORD_OVERHEAD_BYTES, writeRecord } from "./log-format.ts";
 
-/** The memory of a group has at least this size, and is doubled as needed. */
-const INITIAL_GROUP_BYTES = threshold("first group", 64 * 1024, 64);
+/** The size of the slabs into which short records are copied. */
+const SLAB_BYTES = threshold("first group", 64 * 1024, 64);
 
 /** No group is larger, unless it has a single entry. This limits how long a torn write can be. */
 export const MAX_GROUP_BYTES = threshold("largest group", 16 * 2 ** 20, 400);
@@ -64,9 +64,8 @@ interface Bookmark {
 
 /** Records that are written and synced together. */
 interface Group {
-  /** null while the group is empty. */
-  slab: Slab | null;
-  /** The records fill the slab up to this offset. */
+  readonly records: GatherWriter;
+  /** The size of the records. */
   used: number;
   txns: number;
   firstZxid: Zxid;
@@ -88,9 +87,6 @@ export class LogWriter {
 
   /** The group that new txns join. */
   #gathering: Group = emptyGroup();
-
-  /** The size of the last written group, which the next one is expected to reach. */
-  #lastGroupBytes = 0;
 
   /** Whether a group is being written and synced. */
   #underWay = false;
@@ -184,9 +180,12 @@ export class LogWriter {
       this.#gathering = group;
     }
 
-    const { memory } = this.#slabFor(group, size);
+    const { records } = group;
+    records.makeRoom(entry.length);
+    writeRecord(records.fields, entry, records);
+
     if (group.used === 0) group.firstZxid = zxid;
-    group.used = putRecord(memory, group.used, entry);
+    group.used += size;
     group.lastZxid = zxid;
     group.txns += 1;
 
@@ -319,7 +318,8 @@ export class LogWriter {
     assert(group.firstZxid > this.#lastWritten, "Transactions reach the log in zxid order.");
 
     const name = this.#file ?? logName(group.firstZxid);
-    const bytes = [group.slab!.memory.subarray(0, group.used)];
+    const parts = group.records.take();
+    const bytes = parts.map((part) => part.bytes);
 
     const beginsFile = this.#file === null;
     if (beginsFile) {
@@ -355,6 +355,8 @@ export class LogWriter {
       requires: beginsFile ? "new" : undefined,
     };
     disk.write("log", name, offset, bytes, options, (failure) => {
+      for (const { slab } of parts) slab.release();
+
       if (failure === null) {
         this.#groupWritten(group, sinceMs, name);
       } else {
@@ -374,7 +376,6 @@ export class LogWriter {
 
     const group = this.#gathering;
     this.#gathering = emptyGroup();
-    this.#lastGroupBytes = group.used;
     return group;
   }
 
@@ -407,7 +408,6 @@ export class LogWriter {
     assert(group.used <= this.unwritten, "Each byte that waits for the log is written only once.");
 
     this.#measureWrite(group, sinceMs, file);
-    group.slab!.release();
     this.#durable = group.lastZxid;
     this.unwritten -= group.used;
 
@@ -457,22 +457,9 @@ export class LogWriter {
     this.stop();
     this.#options.failed(failure);
   }
-
-  /** The group's slab, with room for `size` more bytes. */
-  #slabFor(group: Group, size: number): Slab {
-    const { slab, used } = group;
-    if (slab !== null && slab.memory.length - used >= size) return slab;
-
-    // With only powers of two, groups of varying sizes reuse the same few slabs.
-    const wanted = Math.max(used + size, this.#lastGroupBytes, INITIAL_GROUP_BYTES.value);
-    group.slab = slabPool.take(2 ** Math.ceil(Math.log2(wanted)));
-
-    slab?.memory.copy(group.slab.memory, 0, 0, used);
-    slab?.release();
-    return group.slab;
-  }
 }
 
 function emptyGroup(): Group {
-  return { slab: null, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
+  const records = new GatherWriter(SLAB_BYTES.value);
+  return { records, used: 0, txns: 0, firstZxid: NO_ZXID, lastZxid: NO_ZXID };
 }

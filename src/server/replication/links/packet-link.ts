@@ -1,15 +1,14 @@
 /**
  * One end of the connection between a leader and a learner, which carries Zab's packets. Packets
  * are collected during a turn of the event loop, and `flush` passes them to the socket together.
- * They are written into reusable buffers, called slabs.
  *
  * There are two kinds of output. A "bulk transfer" is the history with which a learner is
  * synchronized. "Live packets" are all others, such as new proposals and commits. They can be held
  * back until a bulk transfer has ended, so that they arrive after it.
  */
 import type { Id } from "../../../../spec/vocabulary.ts";
-import { type Slab, slabPool } from "../../../common/io/slab.ts";
-import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
+import type { Slab } from "../../../common/io/slab.ts";
+import { GatherWriter } from "../../../common/protocol/jute/gather-writer.ts";
 import {
   type ForwardedRequest,
   PacketType,
@@ -31,9 +30,6 @@ const BULK_HIGH_WATER = threshold("link backlog", 4 * 1024 * 1024, 600);
 const drainThresholdBytes = (): number => BULK_HIGH_WATER.value / 16;
 
 const SLAB_BYTES = threshold("link slab", 64 * 1024, 1024);
-
-/** Room for a packet apart from its data: type, zxid, length, and usually the client's ids. */
-const HEAD_BYTES = 256;
 
 /** The server's list of effects, as far as a link needs it. */
 type Effects = {
@@ -65,16 +61,11 @@ export class PacketLink {
   #lastActivityMs: number;
   #traced: LinkTrace | null;
 
-  /** The slab that is being filled. */
-  readonly #out = new JuteWriter(SLAB_BYTES.value, slabPool);
-
-  /** Data of this turn that precedes `#out`, in pieces of about one slab. */
-  #pieces: Buffer[] = [];
-  #pieceSlabs: (Slab | null)[] = [];
-  #pieceBytes = 0;
+  /** The output of this turn. */
+  readonly #out = new GatherWriter(SLAB_BYTES.value);
 
   /** Live packets that must wait for the end of a bulk transfer. */
-  #held: JuteWriter | null = null;
+  #held: GatherWriter | null = null;
 
   /** Bytes passed to the socket that may not have been sent yet. */
   #bytesInSocket = 0;
@@ -136,45 +127,40 @@ export class PacketLink {
     if (this.#traced !== null) this.#traced.sent(packetName(type), zxid);
     this.traffic.sent++;
 
-    if (this.#held === null) this.#makeRoom(data);
-    writeQuorumPacket(this.#held ?? this.#out, type, zxid, data, authinfo);
+    writePacket(this.#held ?? this.#out, type, zxid, data, authinfo);
   }
 
   /** Sends a client's write or sync to the leader. */
   sendRequest(request: ForwardedRequest, authinfo: readonly Id[] | null, zxid = -1): void {
     if (this.#traced !== null) this.#traced.sent(packetName(PacketType.REQUEST), zxid);
 
-    if (this.#held === null) this.#makeRoom(request.body);
-    writeRequestPacket(this.#held ?? this.#out, request, authinfo, zxid);
+    const out = this.#held ?? this.#out;
+    out.makeRoom(request.body.length);
+    writeRequestPacket(out.fields, request, authinfo, zxid, out);
   }
 
   /** Sends a packet of a bulk transfer, ahead of the live packets that are held back. */
   sendBulk(type: number, zxid: number, data: Buffer | null = null): void {
     if (this.#traced !== null) this.#traced.sent(packetName(type), zxid);
 
-    this.#makeRoom(data);
-    writeQuorumPacket(this.#out, type, zxid, data, null);
+    writePacket(this.#out, type, zxid, data, null);
   }
 
   /** Sends bytes of a bulk transfer that are not a packet: a part of a snapshot. */
   sendRaw(bytes: Buffer): void {
-    this.#makeRoom(bytes);
+    this.#out.makeRoom(bytes.length);
     this.#out.raw(bytes);
   }
 
   /** From now on, live packets wait until `release` is called. */
   hold(): void {
-    this.#held ??= new JuteWriter(SLAB_BYTES.value);
+    this.#held ??= new GatherWriter(SLAB_BYTES.value);
   }
 
   /** The bulk transfer has ended: sends the live packets that were held back. */
   release(): void {
-    const held = this.#held;
+    if (this.#held !== null) this.#out.append(this.#held);
     this.#held = null;
-    if (held === null || held.offset === 0) return;
-
-    this.#finishPiece();
-    this.#addPiece(held.take(), null);
   }
 
   /** So many received bytes wait for a later turn. While they are many, no more are read. */
@@ -184,12 +170,12 @@ export class PacketLink {
 
   /** Number of bytes that may still be in this process. */
   get unsentBytes(): number {
-    return this.#bytesInSocket + this.#pieceBytes + this.#out.offset;
+    return this.#bytesInSocket + this.#out.length;
   }
 
   /** `unsentBytes`, and the bytes of the live packets that are held back. */
   get bufferedBytes(): number {
-    return this.unsentBytes + (this.#held === null ? 0 : this.#held.offset);
+    return this.unsentBytes + (this.#held === null ? 0 : this.#held.length);
   }
 
   /** Whether a bulk transfer should pause until the socket has drained. */
@@ -208,17 +194,12 @@ export class PacketLink {
       effects.push({ type: this.#isPaused ? "socket.pause" : "socket.resume", socket });
     }
 
-    this.#finishPiece();
-    if (this.#pieceBytes === 0) return;
+    if (this.#out.length === 0) return;
 
-    for (let i = 0; i < this.#pieces.length; i++) {
-      const slab = this.#pieceSlabs[i] as Slab | null;
-      effects.push({ type: "socket.write", socket, bytes: this.#pieces[i] as Buffer, slab });
+    this.#bytesInSocket += this.#out.length;
+    for (const { bytes, slab } of this.#out.take()) {
+      effects.push({ type: "socket.write", socket, bytes, slab });
     }
-    this.#pieces = [];
-    this.#pieceSlabs = [];
-    this.#bytesInSocket += this.#pieceBytes;
-    this.#pieceBytes = 0;
 
     if (this.#drainCovers === 0) this.#askForDrain(effects);
   }
@@ -237,24 +218,15 @@ export class PacketLink {
     effects.push({ type: "socket.drain", socket: this.socket });
     this.#drainCovers = this.#bytesInSocket;
   }
+}
 
-  /**
-   * Starts a new slab if the packet does not fit into the current one, because the writer would
-   * otherwise grow and copy.
-   */
-  #makeRoom(data: Buffer | null): void {
-    const size = HEAD_BYTES + (data === null ? 0 : data.length);
-    if (this.#out.offset > 0 && this.#out.offset + size > SLAB_BYTES.value) this.#finishPiece();
-  }
-
-  /** Moves what is in the current slab to the pieces that the next `flush` sends. */
-  #finishPiece(): void {
-    if (this.#out.offset > 0) this.#addPiece(this.#out.take(), this.#out.takenSlab);
-  }
-
-  #addPiece(bytes: Buffer, slab: Slab | null): void {
-    this.#pieces.push(bytes);
-    this.#pieceSlabs.push(slab);
-    this.#pieceBytes += bytes.length;
-  }
+function writePacket(
+  out: GatherWriter,
+  type: number,
+  zxid: number,
+  data: Buffer | null,
+  authinfo: readonly Id[] | null,
+): void {
+  out.makeRoom(data === null ? 0 : data.length);
+  writeQuorumPacket(out.fields, type, zxid, data, authinfo, out);
 }

@@ -12,6 +12,11 @@ const SLAB_BYTES = threshold("entry slab", 64 * 1024, 1000);
 /** A slab has room for at least this many entries. Longer ones would waste too much of its end. */
 const MIN_ENTRIES_PER_SLAB = 8;
 
+/** Whether the entry is so long that no other lies in its slab. Others may then hold that too. */
+export function hasOwnSlab(entry: Buffer): boolean {
+  return entry.length * MIN_ENTRIES_PER_SLAB > SLAB_BYTES.value;
+}
+
 interface FullSlab {
   readonly slab: Slab;
 
@@ -39,7 +44,7 @@ export class EntryMemory {
     const size = entry.length;
     if (zxid > this.#last) this.#last = zxid;
 
-    if (size * MIN_ENTRIES_PER_SLAB > SLAB_BYTES.value) {
+    if (hasOwnSlab(entry)) {
       const { bytes, slab } = slabPool.keep(entry);
       this.#full.push({ slab, last: this.#last });
       return bytes;

@@ -81,7 +81,8 @@ export interface EntryKeeper {
   keep(zxid: Zxid, entry: Buffer): Buffer;
 }
 
-const WRITER_SLAB_BYTES = threshold("prepared txns", 65_536, 256);
+/** A longer txn gets a slab of its own size, in which it can be kept without another copy. */
+const WRITER_SLAB_BYTES = threshold("prepared txns", 8192, 256);
 
 /** Maximum number of closed sessions that are remembered. */
 const MAX_CLOSED_SESSIONS = 100_000;
