@@ -1,7 +1,7 @@
 /** Sizes this process's pool of reusable memory for a server, and shrinks it when the load ends. */
 import { slabPool } from "../common/io/slab.ts";
 
-/** The share of `zoetrope.clientMemory` that free slabs may take. */
+/** The share of `zoetrope.clientMemory` that spare slabs may take. */
 const POOL_SHARE = 1 / 8;
 
 /** A slab is given up when it has been free for between one and two such periods. */

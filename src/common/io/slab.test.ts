@@ -72,6 +72,28 @@ test("`keep` holds a slab that the bytes fill, and copies all other bytes", () =
   expect(little.bytes.equals(Buffer.alloc(9990, 1))).toBe(true);
 });
 
+test.each(["trim", "clear"] as const)("a retained slab keeps its content until `%s`", (method) => {
+  const pool = new SlabPool();
+  const slab = pool.take(1024);
+  pool.retain(slab);
+  slab.release();
+  expect(slab.generation).toBe(0);
+  expect(pool.spareBytes).toBe(1024);
+
+  pool[method]();
+  expect(slab.generation).toBe(1);
+});
+
+test("retained slabs take at most a quarter of the limit, and count towards it", () => {
+  const pool = Object.assign(new SlabPool(), { limitBytes: 8192 });
+  const slabs = Array.from({ length: 20 }, () => pool.take(1024));
+  for (const slab of slabs) pool.retain(slab);
+  expect(pool.spareBytes).toBe(2048);
+
+  for (const slab of slabs) slab.release();
+  expect(pool.spareBytes).toBe(8192);
+});
+
 test("every `take` of a writer returns a separate slab", () => {
   const writer = new JuteWriter(8192, new SlabPool());
 

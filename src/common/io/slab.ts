@@ -16,6 +16,9 @@ const SHARED_BELOW_BYTES = 4096;
 /** `keep` copies bytes that fill less of their slab than this, which would waste the rest. */
 const MIN_HELD_SHARE = 0.75;
 
+/** The share of a pool's limit that retained slabs may take. */
+const MAX_RETAINED_SHARE = 0.25;
+
 /**
  * A block of memory that returns to its pool when its last holder has released it. A slab that is
  * never released is garbage-collected. Bytes that another holder may read must not be overwritten.
@@ -71,7 +74,7 @@ interface SizeClass {
 }
 
 export class SlabPool {
-  /** The most memory that free slabs may take. Others are left to the garbage collector. */
+  /** The most memory that spare slabs may take. Others are left to the garbage collector. */
   limitBytes = 8 * 2 ** 20;
 
   /** The memory of the free slabs. */
@@ -82,8 +85,17 @@ export class SlabPool {
 
   readonly #classes: SizeClass[] = [];
 
+  /** The slabs that the pool holds because their content may be needed again, and their memory. */
+  readonly #retained = new Set<Slab>();
+  #retainedBytes = 0;
+
   /** The slabs that have memory of their own. */
   readonly #slabOf = new WeakMap<ArrayBufferLike, Slab>();
+
+  /** The memory that the pool can give up at any time: the free slabs and the retained ones. */
+  get spareBytes(): number {
+    return this.freeBytes + this.#retainedBytes;
+  }
 
   /** Returns a slab of at least this size, with arbitrary content. The caller is its holder. */
   take(bytes: number): Slab {
@@ -111,6 +123,27 @@ export class SlabPool {
     return { bytes: slab.memory.subarray(0, bytes.length), slab };
   }
 
+  /**
+   * Holds a slab until the next `trim`, as a cache. A full cache evicts nothing, because reads that
+   * never hit it would then each write to memory that is not in a CPU cache.
+   */
+  retain(slab: Slab): void {
+    const { length } = slab.memory;
+    const isFull = this.#retainedBytes + length > MAX_RETAINED_SHARE * this.limitBytes;
+    if (isFull || this.spareBytes + length > this.limitBytes) return;
+
+    this.#retained.add(slab.hold());
+    this.#retainedBytes += length;
+  }
+
+  /** The slab's content will not be needed again. */
+  stopRetaining(slab: Slab): void {
+    if (!this.#retained.delete(slab)) return;
+
+    this.#retainedBytes -= slab.memory.length;
+    slab.release();
+  }
+
   /** Gives up the slabs that nobody has needed since the last call, and returns their bytes. */
   trim(): number {
     const before = this.freeBytes;
@@ -120,11 +153,15 @@ export class SlabPool {
       }
       sizeClass.unused = sizeClass.free.length;
     }
-    return before - this.freeBytes;
+    const trimmedBytes = before - this.freeBytes;
+
+    for (const slab of this.#retained) this.stopRetaining(slab);
+    return trimmedBytes;
   }
 
-  /** Gives up all free slabs. */
+  /** Gives up all spare slabs. */
   clear(): void {
+    for (const slab of this.#retained) this.stopRetaining(slab);
     this.#classes.length = 0;
     this.freeBytes = 0;
   }
@@ -143,7 +180,7 @@ export class SlabPool {
   readonly #freed = (slab: Slab): void => {
     const { length } = slab.memory;
     if (this.poison !== null) slab.memory.fill(this.poison);
-    if (this.freeBytes + length > this.limitBytes) return;
+    if (this.spareBytes + length > this.limitBytes) return;
 
     this.#classAt(classOf(length)).free.push(slab);
     this.freeBytes += length;
@@ -158,7 +195,7 @@ function classOf(bytes: number): number {
   if (bytes <= MIN_SLAB_BYTES) return 0;
 
   const doublings = Math.clz32(MIN_SLAB_BYTES) - Math.clz32(bytes - 1);
-  const smaller = MIN_SLAB_BYTES * 2 ** doublings;
+  const smaller = MIN_SLAB_BYTES << doublings;
   return CLASSES_PER_DOUBLING * doublings + Math.ceil(CLASSES_PER_DOUBLING * (bytes / smaller - 1));
 }
 

@@ -8,7 +8,7 @@
  */
 
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
-import { type Slab, slabPool } from "../../common/io/slab.ts";
+import type { Slab } from "../../common/io/slab.ts";
 import { reportProgress } from "../../common/progress.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { threshold } from "../../common/threshold.ts";
@@ -82,18 +82,6 @@ const TWO_32 = 2 ** 32;
 /** A longer list of children, or longer data, needs more memory than a writer starts with. */
 const LONG_ANSWER_BYTES = threshold("long list", 96 * 1024, 10);
 
-/**
- * How many nodes' long data is remembered for other readers; Apache's ResponseCache has 400 too.
- */
-const MAX_SHARED_NODES = 400;
-
-/** A copy of a node's data, which is there for as long as its slab has this generation. */
-interface SharedData {
-  readonly slab: WeakRef<Slab>;
-  readonly generation: number;
-  readonly length: number;
-}
-
 /** A read-only view of the znodes. */
 export class DataTree {
   /** Prefetches nodes for callers that know several upcoming reads. */
@@ -111,9 +99,6 @@ export class DataTree {
    * The cached result of `childList`. It is usually garbage-collected some time after it was sent.
    */
   #list: WeakRef<Buffer> | null = null;
-
-  /** The results of `sharedData`. Each is held only by the output that contains it. */
-  readonly #sharedData = new Map<Znode, SharedData>();
 
   /** @param extendedTypes whether an owner whose top byte is 0xff is a TTL, and not a session */
   constructor(store: ZnodeStore, acls: AclCache, extendedTypes: boolean) {
@@ -410,28 +395,7 @@ export class DataTree {
    * change it, because clients that read the same data get the same slab.
    */
   sharedData(node: Znode): Slab {
-    const length = this.dataLength(node);
-    const known = this.#sharedData.get(node);
-    const held = known?.length === length ? known.slab.deref() : undefined;
-
-    // Comparing takes little time beside sending, and no edit of the tree has to know of the copy.
-    const isIntact = held !== undefined && held.generation === known?.generation;
-    if (isIntact && this.#hasData(node, held.memory)) return held.hold();
-
-    const slab = slabPool.take(length);
-    this.#store.copyData(node, slab.memory, 0);
-
-    if (this.#sharedData.size >= MAX_SHARED_NODES) this.#sharedData.clear();
-    this.#sharedData.set(node, { slab: new WeakRef(slab), generation: slab.generation, length });
-    return slab;
-  }
-
-  #hasData(node: Znode, copy: Buffer): boolean {
-    let isSame = true;
-    this.#store.forEachPart(node, (bytes, from, to, offset) => {
-      isSame &&= copy.compare(bytes, from, to, offset, offset + to - from) === 0;
-    });
-    return isSame;
+    return this.#store.sharedData(node);
   }
 
   /** Estimated size of the encoded list of children, in bytes. */

@@ -14,7 +14,7 @@
 import type { Id, SessionId } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import type { Effects, RemoteAddress, SocketId } from "../../../common/io/inputs-and-effects.ts";
-import { type Slab, unpooledCopy } from "../../../common/io/slab.ts";
+import { type Slab, slabPool, unpooledCopy } from "../../../common/io/slab.ts";
 import { FrameDecoder } from "../../../common/protocol/jute/frame-decoder.ts";
 import type { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -50,14 +50,17 @@ const MIN_DRAIN_BYTES = threshold("client drain", 65_536, 300);
 /** Memory of a socket write that waits in the process, in addition to its bytes. */
 const WAITING_WRITE_BYTES = 256;
 
-/**
- * A slab with this many bytes counts as full, because a reply that begins near its end would make
- * the writer grow and copy.
- */
-const CHUNK_BYTES = SLAB_BYTES - 4096;
-
 /** A shorter range of shared memory is copied, because it would keep the whole buffer alive. */
 const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
+
+/** Room for the header and the Stat of a reply with data. */
+const REPLY_FIELDS_BYTES = 128;
+
+/**
+ * A slab with this many bytes counts as full, because the next reply that is not shared could make
+ * the writer grow and copy.
+ */
+const CHUNK_BYTES = SLAB_BYTES - MIN_SHARED_BYTES.defaultValue - REPLY_FIELDS_BYTES;
 
 /** The reply to a ping has only a length and a header. */
 const PING_REPLY_BYTES = 20;
@@ -194,6 +197,14 @@ export class ClientConnection implements SessionConnection {
 
     const chunk = writer.take();
     this.#addChunk(chunk, writer.takenSlab);
+  }
+
+  /**
+   * Whether sharing so many bytes of the next reply is faster than copying them. It is not for the
+   * only reply of a turn, which would take three writes instead of one.
+   */
+  prefersSharing(bytes: number): boolean {
+    return this.hasUnsentReply && bytes >= MIN_SHARED_BYTES.value;
   }
 
   /**
@@ -406,8 +417,14 @@ export class ClientConnection implements SessionConnection {
       return;
     }
 
-    // The writer's content precedes the range, so it becomes a chunk first.
-    if (writer.offset > 0) this.#addChunk(writer.take(), writer.takenSlab);
+    // The writer's content precedes the range, so it becomes a chunk first. It is often only the
+    // head of a reply, which must not hold a whole slab.
+    if (writer.offset > 0) {
+      const before = slabPool.keep(writer.bytes());
+      this.#addChunk(before.bytes, before.slab);
+      writer.discard();
+    }
+
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
     if (isShort) {
       this.#addChunk(unpooledCopy(part), null);

@@ -1,6 +1,5 @@
 /** What clients make a server keep in memory is bounded. */
 import { describe, expect, test } from "vitest";
-import type { StandaloneClient } from "../../../../harness/in-memory/standalone-server.ts";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
@@ -9,11 +8,6 @@ import { AddWatchMode, OpCode } from "../../../common/protocol/opcodes.ts";
 import { GetDataResponse } from "../../../common/protocol/records.ts";
 
 const MIB = 2 ** 20;
-
-/** Sends requests numbered from 1 in one chunk, without waiting for replies. */
-function flood(client: StandaloneClient, count: number, request: op.RawRequest): void {
-  client.pipeline(Array(count).fill(request), 1);
-}
 
 describe("limits of memory:", () => {
   test("a multiRead with a huge answer is refused before the answer is built", () => {
@@ -107,13 +101,21 @@ describe("limits of memory:", () => {
     }
   });
 
-  test("the client that uses the most memory is disconnected", () => {
+  test.each([
+    ["copied", 15_000, 66],
+    ["shared", 90_000, 11],
+  ])("the client that uses the most memory is disconnected: %s data", (_, bytes, count) => {
     const server = new StandaloneServer({ clientMemoryBytes: 7 * MIB });
+    const writer = server.connect();
     const clients = Array.from({ length: 6 }, () => server.connect());
-    clients[0]!.one(...op.create("/big", { data: Buffer.alloc(90_000) }));
-    for (const [at, client] of clients.entries()) {
-      flood(client, at === 3 ? 44 : 11, op.getData("/big"));
-    }
+    const reads = clients.map((_, at) =>
+      Array.from({ length: at === 3 ? 4 * count : count }, (_, i) => {
+        writer.one(...op.create(`/${at}-${i}`, { data: Buffer.alloc(bytes) }));
+        return op.getData(`/${at}-${i}`);
+      }),
+    );
+
+    for (const [at, client] of clients.entries()) client.pipeline(reads[at], 1);
     for (let turn = 0; turn < 4; turn++) server.endTurn();
     server.service.memory.enforceLimit();
     server.endTurn();

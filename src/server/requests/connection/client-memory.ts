@@ -46,7 +46,7 @@ export interface ClientMemoryOptions {
 /**
  * Limits the memory that all clients of a server use together: for unsent output, waiting requests,
  * identities and watches. Above the limit, the client that uses most is disconnected. It keeps its
- * session, and can reconnect. The free slabs of the pool count too, and are given up first.
+ * session, and can reconnect. The spare slabs of the pool count too, and are given up first.
  */
 export class ClientMemory {
   /**
@@ -90,7 +90,7 @@ export class ClientMemory {
     this.#warnIfNearLimit(usage);
 
     const excessBytes = usage.totalBytes - this.#options.limitBytes;
-    if (excessBytes + slabPool.freeBytes > 0) slabPool.clear();
+    if (excessBytes + slabPool.spareBytes > 0) slabPool.clear();
     if (excessBytes > 0) this.#disconnectLargest(excessBytes, readers);
   }
 

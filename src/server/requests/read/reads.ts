@@ -294,7 +294,7 @@ export class Reads {
 
     if (watch) this.#watch(connection, bytes.toString("utf8", pathEnd - length, pathEnd), "data");
 
-    if (tree.hasLongData(node)) {
+    if (tree.hasLongData(node) || connection.prefersSharing(tree.dataLength(node))) {
       const slab = tree.sharedData(node);
       this.#longPart = { memory: slab.memory, length: tree.dataLength(node), slab, statOf: node };
       writer.int(this.#longPart.length);

@@ -19,11 +19,13 @@
  */
 
 import { assert } from "../../../common/assert.ts";
+import { type Slab, slabPool } from "../../../common/io/slab.ts";
 import { Arena } from "./arena.ts";
 import { copyWithCrc32, crc32, crc32Words } from "./crc32.ts";
 import { DataPieces, type PartVisitor, PIECE_BYTES } from "./data-pieces.ts";
 import { PathIndex } from "./path-index.ts";
 import { LONG_PATH_BYTES, RecentPath } from "./recent-path.ts";
+import { SharedData } from "./shared-data.ts";
 import { TextMap } from "./text-map.ts";
 import {
   ACL,
@@ -79,6 +81,7 @@ export class ZnodeStore extends ZnodeRecords {
   /** The memory for names and data. */
   arena = this.#newArena();
   #pieces = new DataPieces();
+  readonly #sharedData = new SharedData();
 
   /** The running iterations. Each adds and removes itself. */
   readonly cursors: TreeCursor[] = [];
@@ -122,6 +125,7 @@ export class ZnodeStore extends ZnodeRecords {
 
     this.arena = this.#newArena();
     this.#pieces = new DataPieces();
+    this.#sharedData.clear();
     this.#index.reset();
     this.#overflow.clear();
     this.#recent.clear();
@@ -314,6 +318,17 @@ export class ZnodeStore extends ZnodeRecords {
     const data = Buffer.allocUnsafe(length);
     this.copyData(node, data, 0);
     return data;
+  }
+
+  /** A slab that begins with a copy of the node's data, and is held for the caller. */
+  sharedData(node: Znode): Slab {
+    const known = this.#sharedData.find(node);
+    if (known !== undefined) return known.hold();
+
+    const slab = slabPool.take(this.word(node, DATA_LENGTH));
+    this.copyData(node, slab.memory, 0);
+    this.#sharedData.add(node, slab);
+    return slab;
   }
 
   /** Fills the node's memory, which must have the right size already. */
@@ -579,6 +594,7 @@ export class ZnodeStore extends ZnodeRecords {
     const wasInOverflow = this.#overflow.size > 0 && this.#overflow.delete(this.#overflowKey(node));
     if (!wasInOverflow) this.#index.remove(node);
     this.#recent.forget(node);
+    this.#sharedData.forget(node);
     this.#unlink(node);
 
     this.arena.free(this.word(node, CELL), node);
@@ -596,6 +612,8 @@ export class ZnodeStore extends ZnodeRecords {
    * @param contentCrc CRC-32 of path and data if the caller knows it; otherwise 0
    */
   setData(node: Znode, data: Uint8Array | null, contentCrc = 0): void {
+    this.#sharedData.forget(node);
+
     const page = this.page(node);
     const at = this.at(node);
     const nameLength = page[at + NAME_LENGTH]!;
