@@ -51,6 +51,7 @@ function* snapshotOf(database: Database): Generator<Buffer> {
   while (part !== null) {
     sum = adler32(sum, part, 0, part.length);
     yield part;
+    source.recycle();
     part = source.next(NODES_PER_SLICE);
   }
 

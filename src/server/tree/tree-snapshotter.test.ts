@@ -1,6 +1,7 @@
 import { describe, expect, onTestFinished, test } from "vitest";
 import { SESSION, Txns } from "../../../harness/fixtures/tree-txns.ts";
 import { AssertionFailure } from "../../common/assert.ts";
+import { slabPool } from "../../common/io/slab.ts";
 import { formatLineage } from "../../common/protocol/lineage-text.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { THRESHOLDS } from "../../common/threshold.ts";
@@ -47,6 +48,28 @@ test("the snapshot of a new database contains sessions, ACLs, a lineage, four no
   expect(body.subarray(root, root + 16).toString("hex")).toBe("0000000000000000ffffffffffffffff");
   expect(body.subarray(root + 16, root + 76)).toEqual(Buffer.alloc(60));
   expect(body.subarray(-5).toString("hex")).toBe("000000012f");
+});
+
+test("a snapshot reuses a few blocks of memory, and its last slice outlasts `recycle`", () => {
+  const { poison } = slabPool;
+  slabPool.poison = 0xff;
+  onTestFinished(() => void Object.assign(slabPool, { poison }));
+
+  const { database, txns } = fresh();
+  for (let i = 0; i < 400; i++) database.apply(txns.create(`/${i}`, `${i}`.repeat(20_000)));
+  const expected = finish(new TreeSnapshotter(database));
+
+  const snapshotter = new TreeSnapshotter(database);
+  const copies = [];
+  const blocks = new Set();
+  for (let slice = snapshotter.next(3); slice !== null; slice = snapshotter.next(3)) {
+    snapshotter.recycle();
+    copies.push(Buffer.from(slice));
+    blocks.add(slice.buffer);
+  }
+
+  expect(Buffer.concat(copies).equals(expected)).toBe(true);
+  expect(blocks.size).toBeLessThan(15);
 });
 
 describe("while the tree changes", () => {

@@ -13,6 +13,7 @@
  */
 import type { Acl, Zxid } from "../../../spec/vocabulary.ts";
 import { assert } from "../../common/assert.ts";
+import { type Slab, slabPool } from "../../common/io/slab.ts";
 import { reportProgress } from "../../common/progress.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { formatLineage } from "../../common/protocol/lineage-text.ts";
@@ -39,7 +40,7 @@ import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 
 export { TreeLoader } from "./tree-loader.ts";
 
-/** Slices are cut from blocks of memory, whose size doubles from the first to the last of these. */
+/** Slices are cut from blocks of pooled memory, whose size doubles from the first to the last of these. */
 const FIRST_BLOCK_BYTES = threshold("snapshot block", 8 * 1024, 128);
 const LAST_BLOCK_BYTES = 256 * 1024;
 
@@ -102,10 +103,13 @@ export class TreeSnapshotter implements TreeCursor {
   readonly #aclAtStart = new Map<Znode, number>();
 
   /** The block of memory that is being filled. */
-  #out = Buffer.alloc(0);
-  #view = new DataView(this.#out.buffer);
+  #block = slabPool.take(FIRST_BLOCK_BYTES.value);
 
-  /** The current slice is `#out[#from, #used)`. */
+  /** The earlier blocks, and how many of them precede the block of the last returned slice. */
+  readonly #fullBlocks: Slab[] = [];
+  #recyclableCount = 0;
+
+  /** The current slice is `#block.memory[#from, #used)`. */
   #from = 0;
   #used = 0;
 
@@ -148,15 +152,25 @@ export class TreeSnapshotter implements TreeCursor {
 
     if (this.#next === NO_NODE) {
       this.#reserve(END_MARKER.length);
-      END_MARKER.copy(this.#out, this.#used);
+      END_MARKER.copy(this.#block.memory, this.#used);
       this.#used += END_MARKER.length;
       this.close();
       this.#state = "ended";
     }
 
-    const slice = this.#out.subarray(this.#from, this.#used);
+    const slice = this.#block.memory.subarray(this.#from, this.#used);
     this.#from = this.#used;
+    this.#recyclableCount = this.#fullBlocks.length;
     return slice;
+  }
+
+  /**
+   * Makes all returned slices but the last one invalid, so that their memory is reused. Without
+   * these calls, the snapshot keeps a copy of the whole tree.
+   */
+  recycle(): void {
+    for (const block of this.#fullBlocks.splice(0, this.#recyclableCount)) block.release();
+    this.#recyclableCount = 0;
   }
 
   /**
@@ -248,8 +262,7 @@ export class TreeSnapshotter implements TreeCursor {
     const dataLength = page[words + DATA_LENGTH]!;
 
     this.#reserve(FIXED_NODE_BYTES + pathLength + Math.max(0, dataLength));
-    const out = this.#out;
-    const view = this.#view;
+    const { memory: out, view } = this.#block;
 
     // The path.
     view.setInt32(this.#used, pathLength);
@@ -278,23 +291,17 @@ export class TreeSnapshotter implements TreeCursor {
     this.#used = at;
   }
 
-  /**
-   * Makes room for `bytes` more bytes. If the block is full, the current slice moves to a new one;
-   * the old block is not reused, because the slices that were returned still refer to it.
-   */
+  /** Makes room for `bytes` more bytes. If the block is full, the current slice moves to a new one. */
   #reserve(bytes: number): void {
-    if (this.#used + bytes <= this.#out.length) return;
+    const { memory } = this.#block;
+    if (this.#used + bytes <= memory.length) return;
 
     const usedBySlice = this.#used - this.#from;
-    const usualBytes = Math.min(
-      Math.max(this.#out.length * 2, FIRST_BLOCK_BYTES.value),
-      LAST_BLOCK_BYTES,
-    );
-    const block = Buffer.allocUnsafeSlow(Math.max(usedBySlice * 2 + bytes, usualBytes));
-    this.#out.copy(block, 0, this.#from, this.#used);
+    const usualBytes = Math.min(memory.length * 2, LAST_BLOCK_BYTES);
+    this.#fullBlocks.push(this.#block);
+    this.#block = slabPool.take(Math.max(usedBySlice * 2 + bytes, usualBytes));
 
-    this.#out = block;
-    this.#view = new DataView(block.buffer, block.byteOffset);
+    memory.copy(this.#block.memory, 0, this.#from, this.#used);
     this.#from = 0;
     this.#used = usedBySlice;
   }

@@ -45,7 +45,10 @@ export interface SnapshotContent {
   readonly zxid: Zxid;
   /** Whether `next` has returned the last bytes. */
   readonly ended: boolean;
-  /** The next bytes; null if the database was emptied, so that the bytes so far are useless. */
+  /**
+   * The next bytes, which are valid until the next call; null if the database was emptied, so that
+   * the bytes so far are useless.
+   */
   next(): Job<Buffer[] | null>;
   /** Called at the end, also after a failure or a cancellation. */
   close(): void;
@@ -172,6 +175,9 @@ class SerialisedTree implements SnapshotContent {
     if (this.#hasBegun && pause !== undefined) yield* pause();
     this.#hasBegun = true;
     if (this.#source.abandoned) return null;
+
+    // The disk has written the earlier slices, except for `#rest`, which is part of the last one.
+    this.#source.recycle();
 
     const untilMs = environment.monotonicMs() + SLICE_MS;
     const maxBytes = compression === "snappy" ? SNAPPY_SLICE_BYTES : Number.POSITIVE_INFINITY;

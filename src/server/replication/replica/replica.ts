@@ -26,7 +26,7 @@ import type { CommittedLog } from "./committed-log.ts";
 
 /** The tree as a stream in slices (TreeSnapshotter in src/server/tree). */
 export interface SnapshotSlices {
-  /** The next slice, with about this many nodes; null at the end of the tree. */
+  /** The next slice of about this many nodes, valid until the next call; null at the end. */
   next(budgetNodes: number): Buffer | null;
 
   close(): void;
@@ -182,8 +182,13 @@ export class Replica implements RoleState {
     return this.database.agreement.comparison;
   }
 
-  slices(): TreeSnapshotter {
-    return new TreeSnapshotter(this.database);
+  slices(): SnapshotSlices {
+    const source = new TreeSnapshotter(this.database);
+    const next = (budgetNodes: number): Buffer | null => {
+      source.recycle();
+      return source.next(budgetNodes);
+    };
+    return { next, close: () => source.close() };
   }
 
   receive(zxid: Zxid): SnapshotSink {
