@@ -1,5 +1,8 @@
 # The zk*.sh commands include this file. It sets the locations of files from the variables of
 # Apache ZooKeeper's scripts.
+#
+# The commands use these variables, and the files that are included belong to the operator.
+# shellcheck shell=bash disable=SC2034,SC1090
 
 ZOOBINDIR="${ZOOBINDIR:-$(cd "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")" && pwd)}"
 ZOOKEEPER_PREFIX="${ZOOBINDIR}/.."

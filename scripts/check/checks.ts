@@ -417,6 +417,12 @@ const SYSTEMS: readonly Check[] = [
     isOnlyNightly: true,
   },
   {
+    name: "script-lint",
+    shows: "the shell scripts and the Python programs keep the rules of their linters",
+    seconds: 10,
+    tests: { folder: "test/script-lint" },
+  },
+  {
     name: "alerts",
     shows: "Prometheus's alerts fire, and are resolved again",
     seconds: 30,

@@ -43,7 +43,7 @@ def raises(error, call, *args, **options):
         call(*args, **options)
     except error:
         return
-    raise AssertionError("%s was not raised" % error.__name__)
+    raise AssertionError(f"{error.__name__} was not raised")
 
 
 def eventually(what, condition, seconds=20):
@@ -63,7 +63,7 @@ class Events:
         self.seen.append((event.type, event.path))
 
     def wait(self, *expected):
-        eventually("%r, saw %r" % (expected, self.seen), lambda: len(self.seen) >= len(expected))
+        eventually(f"{expected!r}, saw {self.seen!r}", lambda: len(self.seen) >= len(expected))
         assert self.seen == list(expected), self.seen
         self.seen = []
 
@@ -258,7 +258,8 @@ def survives_its_server(zk):
     values = []
     zk.DataWatch("/k", lambda data, stat: values.append(data))
 
-    print("kill the server %s:%s" % zk._connection._socket.getpeername()[:2], flush=True)
+    host, port = zk._connection._socket.getpeername()[:2]
+    print(f"kill the server {host}:{port}", flush=True)
     sys.stdin.readline()
     zk.retry(zk.get, "/k")
 

@@ -12,7 +12,12 @@ import time
 import uuid
 
 from kazoo.client import KazooClient, KazooState
-from kazoo.exceptions import ConnectionLoss, NodeExistsError, NoNodeError, SessionExpiredError
+from kazoo.exceptions import (
+    ConnectionLoss,
+    NodeExistsError,
+    NoNodeError,
+    SessionExpiredError,
+)
 
 IS_BUGGY = sys.argv[2] == "buggy"
 PATIENCE_SECONDS = 30
@@ -143,7 +148,7 @@ def stale():
 
 def fencing():
     """The bug: the resource, a file, accepts a write from an earlier holder of the lock."""
-    resource = tempfile.TemporaryFile("a+")
+    resource = tempfile.TemporaryFile("a+")  # noqa: SIM115, because it outlives this function
     os.fork()
 
     def write(token):
