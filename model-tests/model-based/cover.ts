@@ -179,7 +179,7 @@ class Search {
         (event) => !this.#isListedAsUntaken(this.#steps.after(snapshot, event).label),
       );
 
-    // First reach every state, by its shortest path or by a handwritten one.
+    // First reach every state, by its shortest path or by a listed one.
     for (const events of [...shortestPaths(results.machine, input, possible), ...seeds]) {
       await this.#walk(events, 0);
       if (results.shouldStop) return;

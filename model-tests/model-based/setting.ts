@@ -21,7 +21,7 @@ export interface SearchedSetting extends NamedSetting {
   readonly input: unknown;
   /** The events to try in each state. */
   readonly alphabet: Alphabet;
-  /** Handwritten paths to positions that the search does not find. */
+  /** Fixed paths to positions that the search does not find. */
   readonly seeds?: readonly (readonly EventObject[])[];
   /**
    * The part of the chart's context that decides about guards, if state and last transition are not

@@ -7,9 +7,8 @@ import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 
 const SOON_MS = 450;
 
-// Regression test: a leader could be elected by voters that learned of a better candidate a moment
-// later. It then waited for initLimit, or its voters waited for a connection to it. With these
-// seeds this took 1 to 10 s.
+// Voters may elect a leader, and learn of a better candidate a moment later. The leader must not
+// then wait for initLimit, nor its voters for a connection to it.
 test("an ensemble whose servers start one by one serves shortly after the last start", async () => {
   const late: string[] = [];
   for (const seed of [10, 36, 39, 45, 49, 61, 67, 69, 79]) {

@@ -70,8 +70,8 @@ test("a better vote is adopted and sent to all voters", () => {
   expect(one.said()).toEqual([{ type: "notification.broadcast", vote: vote(3) }]);
 });
 
-// Found by the simulator (seed 1): a re-entered parent state repeated its entry actions, so every
-// vote was answered by a broadcast, and five servers sent messages to each other forever.
+// If a parent state were re-entered, it would repeat its entry actions. Every vote would cause a
+// broadcast, and five servers would exchange messages forever.
 test("a notification that changes nothing is not answered", () => {
   const one = election({ voters: [1, 2, 3, 4, 5] });
   one.look();
@@ -146,8 +146,8 @@ test("the server decides if no better vote arrives during the wait", () => {
   expect(one.chart.matches("settled")).toBe(true);
 });
 
-// Found by the model checker: while server 1 waited, server 2 had changed to server 3 and
-// finished its election; 1 then followed 2 alone.
+// While server 1 waits, server 2 may change to server 3 and finish its election. Server 1 would
+// then follow server 2 alone.
 test("the wait ends without a decision if the quorum is lost", () => {
   const one = election();
   one.look();
@@ -355,8 +355,7 @@ test("a follower starts a new election when its leader does, unless its epoch is
   ]);
 });
 
-// Found by the model checker: it adopted the other server's vote, which then counted like any
-// other.
+// If it adopted another server's vote, that vote would count like any other.
 test("a voter that has lost its history does not help to elect a leader, but joins an elected one", () => {
   const one = election();
   one.look(-1);

@@ -111,8 +111,8 @@ test("the same applies if the leader itself has accepted the last epoch", () => 
   );
 });
 
-// Found by the model checker: two leaders synchronized in the same epoch, both with the promise of
-// a server whose disk was emptied in between.
+// Otherwise two leaders could synchronize in the same epoch, both with the promise of a server
+// whose disk was emptied in between.
 test("the promise of a server that has lost its history does not count", () => {
   const acked = (from: number, lastZxid: number) =>
     ({ ...promise(from), lastZxid: lastZxid as Zxid }) as PeerEvent;

@@ -2,7 +2,7 @@
  * A model of a ZooKeeper service that writes histories, for the tests of the checker. Its caller
  * decides what happens next: a client sends a request, the leader orders it, and the answer arrives
  * or is lost. The writer computes the answers and the txns with the reference tree, and records the
- * lines. `script.ts` drives it from hand-written scripts, and `history-generator.ts` at random.
+ * lines. `script.ts` drives it from fixed scripts, and `history-generator.ts` at random.
  */
 
 import { txnBodyOf } from "../../../harness/fixtures/model-txns.ts";

@@ -77,8 +77,8 @@ test("two hundred valid histories without logs cause no false alarm", () => {
 });
 
 test("without logs, the orders of all znodes are merged into one, with zxids or without", () => {
-  // Without logs, the search gives up on about one such history in a hundred, for example on that
-  // of the seed 7019. It must decide the first ones, and must never call any invalid.
+  // Without logs, the search gives up on a few such histories (docs/known-limits.md). It must
+  // decide the first ones, and must never call any invalid.
   const lastDecidedSeed = 40;
 
   for (const seed of seeds(lastDecidedSeed)) {

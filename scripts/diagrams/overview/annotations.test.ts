@@ -1,4 +1,4 @@
-/** The annotations are kept by hand, so they are compared with the charts and with a run. */
+/** The annotations are not generated, so they are compared with the charts and with a run. */
 import { describe, expect, test } from "vitest";
 import { isWithin } from "../../../src/web/viewer/chart-data.ts";
 import { statesIn } from "../figures.ts";

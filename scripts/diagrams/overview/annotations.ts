@@ -3,7 +3,7 @@
  * one, which states mean that it has given up, and what the code around the chart does for its
  * effects and hot events.
  *
- * These tables are kept by hand. annotations.test.ts checks each name against the charts, and the
+ * These tables are not generated. annotations.test.ts checks each name against the charts, and the
  * normal ways against a simulated run.
  */
 

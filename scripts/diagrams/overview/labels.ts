@@ -3,7 +3,7 @@
  * that send or write, and those that the view's annotations have words for.
  *
  * Names of events and guards are those of the code, and only a guard stands in brackets. Words that
- * are written by hand, or that explain, are in italics.
+ * are not from the code, or that explain, are in italics.
  *
  * A narrow picture has the same words as a wide one, in shorter lines. Where a picture hides
  * something that would change the meaning of an arrow, the arrow's label says so. A span is a piece

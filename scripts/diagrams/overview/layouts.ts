@@ -9,7 +9,7 @@
  * This file is the entry to its folder. A picture is made in these steps:
  * 1. ../views.ts and ../figures.ts cut the *figure* from the chart: the states and edges to show.
  * 2. arrows.ts turns the edges into arrows, and labels.ts writes the text of arrows and boxes. Both
- *    follow the handwritten annotations.ts.
+ *    follow annotations.ts.
  * 3. arrangement.ts gives everything its place. The result is a *layout*, of the type `Placed`.
  * 4. side-by-side.ts and differences.ts change the layout, and so does caption.ts for a file.
  * 5. ../chart-data.ts turns it into the data from which the viewer and svg.tsx draw.

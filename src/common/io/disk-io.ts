@@ -78,7 +78,8 @@ export type DiskEffect =
     }
   /**
    * Writes at an offset, creating the file if the offset is 0. With `sync`, this and all earlier
-   * writes to the file are made durable before the answer, and so is the file's name.
+   * writes to the file are made durable before the answer, and so is the file's name. The memory of
+   * the bytes may be reused after the answer.
    */
   | {
       readonly type: "disk.write";

@@ -29,7 +29,7 @@ import {
 
 /**
  * The records of the ops in a request. Each is the record of the single request, plus a `type` that
- * takes no bytes. The most frequent ones have a hand-written `read`, which is faster.
+ * takes no bytes. The most frequent ones have a specialized `read`, which is faster.
  */
 const ops = [
   record({ type: tag(OpCode.create), ...CreateRequest.fields }),

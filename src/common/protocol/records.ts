@@ -65,7 +65,7 @@ export const ErrorResponse = record({ err: int });
 
 export const IdRecord = record({ scheme: ustring, id: ustring });
 
-/** One ACL may have thousands of entries, so it has a hand-written `read` and `write`. */
+/** One ACL may have thousands of entries, so it has a specialized `read` and `write`. */
 export const AclRecord = record(
   { perms: int, scheme: ustring, id: ustring },
   {
@@ -175,7 +175,7 @@ export const Create2Response = record({ path: ustring, stat: Stat });
 
 export const DeleteRequest = record({ path: ustring, version: int });
 
-/** This request is frequent, so it has a hand-written `read`, which is faster. */
+/** This request is frequent, so it has a specialized `read`, which is faster. */
 export const SetDataRequest = record(
   { path: ustring, data: buffer, version: int },
   {

@@ -80,7 +80,7 @@ const CreateTTLTxn = record({
 const DeleteTxn = record({ type: tag(OpCode.delete), path: ustring });
 const DeleteContainerTxn = record({ type: tag(OpCode.deleteContainer), path: ustring });
 
-/** This txn is frequent, so it has a hand-written `read` and `write`, which are faster. */
+/** This txn is frequent, so it has a specialized `read` and `write`, which are faster. */
 const SetDataTxn = record(
   { type: tag(OpCode.setData), ...setDataFields },
   {

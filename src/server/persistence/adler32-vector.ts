@@ -1,6 +1,6 @@
 /**
  * Adler-32 with vector instructions, which JavaScript offers only through WebAssembly: 1 KB takes
- * 0.1 µs instead of 0.9. The function is assembled here by hand, which is shorter than adding a
+ * 0.1 µs instead of 0.9. The function is assembled from opcodes, which is shorter than adding a
  * compiler to the build:
  *
  * ```

@@ -40,7 +40,7 @@ import type { TreeCursor, ZnodeStore } from "./store/znode-store.ts";
 
 export { TreeLoader } from "./tree-loader.ts";
 
-/** Slices are cut from blocks of pooled memory, whose size doubles from the first to the last of these. */
+/** Slices are cut from pooled blocks, whose size doubles from the first to the last of these. */
 const FIRST_BLOCK_BYTES = threshold("snapshot block", 8 * 1024, 128);
 const LAST_BLOCK_BYTES = 256 * 1024;
 
@@ -291,7 +291,7 @@ export class TreeSnapshotter implements TreeCursor {
     this.#used = at;
   }
 
-  /** Makes room for `bytes` more bytes. If the block is full, the current slice moves to a new one. */
+  /** Makes room for `bytes` more. If the block is full, the current slice moves to a new one. */
   #reserve(bytes: number): void {
     const { memory } = this.#block;
     if (this.#used + bytes <= memory.length) return;

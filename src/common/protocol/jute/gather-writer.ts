@@ -39,7 +39,7 @@ export class GatherWriter implements ValueWriter {
     if (offset + copiedBytes > slabBytes) this.#endPart();
   }
 
-  /** Appends bytes without a length. If they lie in a slab, they must not change until it is free. */
+  /** Appends bytes without a length. If they lie in a slab, they must not change any more. */
   raw(value: Buffer): void {
     const { fields } = this;
     if (!this.#isLong(value.length)) {

@@ -23,7 +23,7 @@ export type RecordOf<R> = ValueOf<R>;
 /**
  * Declares a record by its fields, in wire order.
  *
- * The most frequent records pass a hand-written `read` or `write` as `unrolled`. It replaces the
+ * The most frequent records pass a specialized `read` or `write` as `unrolled`. It replaces the
  * loop over the fields, in which V8 cannot inline anything because all records share that loop.
  */
 export function record<S extends Shape>(

@@ -56,7 +56,7 @@ describe("the history of a synchronization", () => {
     expect(out()).toEqual(["logged"]);
   });
 
-  // ZOOKEEPER-3104, spec issue 2: a proposal that was in progress at the end of the history
+  // ZOOKEEPER-3104: a proposal that was in progress at the end of the history
   // transfer is sent with the history and again as a live packet.
   test("accepts the same proposal twice", () => {
     const { it, out } = history();

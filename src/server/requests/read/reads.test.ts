@@ -351,8 +351,7 @@ test("setWatches sends missed events before its reply and registers the other wa
   ]);
 });
 
-// CVE-2024-23944, which Apache fixed in 3.8.4; found by random scripts on both servers
-// (test/differential).
+// CVE-2024-23944, which Apache fixed in 3.8.4.
 test("clients receive no events for nodes that they may not read", () => {
   const { server, client } = stage();
   const other = server.connect();
