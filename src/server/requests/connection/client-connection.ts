@@ -50,17 +50,17 @@ const MIN_DRAIN_BYTES = threshold("client drain", 65_536, 300);
 /** Memory of a socket write that waits in the process, in addition to its bytes. */
 const WAITING_WRITE_BYTES = 256;
 
-/** A shorter range of shared memory is copied, because it would keep the whole buffer alive. */
+/** Shorter output is copied: sharing is slower, and watch events would keep their buffer alive. */
 const MIN_SHARED_BYTES = threshold("shared output", 16_384, 30);
 
-/** Room for the header and the Stat of a reply with data. */
-const REPLY_FIELDS_BYTES = 128;
+/** Room for the length of a reply's data, and for its Stat. */
+const DATA_FIELDS_BYTES = 72;
 
 /**
- * A slab with this many bytes counts as full, because the next reply that is not shared could make
- * the writer grow and copy.
+ * A slab with this many bytes counts as full, because a reply that begins near its end would make
+ * the writer grow and copy. The unused rest does not count as the client's memory, so it is small.
  */
-const CHUNK_BYTES = SLAB_BYTES - MIN_SHARED_BYTES.defaultValue - REPLY_FIELDS_BYTES;
+const CHUNK_BYTES = SLAB_BYTES - 4096;
 
 /** The reply to a ping has only a length and a header. */
 const PING_REPLY_BYTES = 20;
@@ -200,11 +200,15 @@ export class ClientConnection implements SessionConnection {
   }
 
   /**
-   * Whether sharing so many bytes of the next reply is faster than copying them. It is not for the
-   * only reply of a turn, which would take three writes instead of one.
+   * Whether the current reply should share this much data instead of copying it. The only reply of
+   * a turn should not, because it would take three writes instead of one. A later reply should if
+   * the data is long, or if the writer would have to grow to a slab that stays half empty.
    */
   prefersSharing(bytes: number): boolean {
-    return this.hasUnsentReply && bytes >= MIN_SHARED_BYTES.value;
+    if (!this.hasUnsentReply) return false;
+
+    const end = this.output().offset + bytes + DATA_FIELDS_BYTES;
+    return bytes >= MIN_SHARED_BYTES.value || end > SLAB_BYTES;
   }
 
   /**
@@ -409,11 +413,10 @@ export class ClientConnection implements SessionConnection {
     this.#sharedSlab = null;
     this.#chunkBytes -= length;
 
-    // A short range is cheaper in the writer than as a socket write of its own.
-    const isShort = length < MIN_SHARED_BYTES.value;
+    // A few watch events are cheaper in the writer than as a socket write of their own.
+    const isShort = slab === null && length < MIN_SHARED_BYTES.value;
     if (isShort && (writer.offset > 0 || length < WAITING_WRITE_BYTES)) {
       writer.rawRange(memory, this.#sharedFrom, this.#sharedTo);
-      slab?.release();
       return;
     }
 
@@ -428,7 +431,6 @@ export class ClientConnection implements SessionConnection {
     const part = memory.subarray(this.#sharedFrom, this.#sharedTo);
     if (isShort) {
       this.#addChunk(unpooledCopy(part), null);
-      slab?.release();
       return;
     }
 

@@ -1,5 +1,5 @@
 /** What clients make a server keep in memory is bounded. */
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { ErrorCode } from "../../../common/protocol/error-codes.ts";
@@ -120,6 +120,34 @@ describe("limits of memory:", () => {
     server.service.memory.enforceLimit();
     server.endTurn();
     expect(clients.map(({ closed }) => closed)).toEqual([false, false, false, true, false, false]);
+  });
+
+  test.each([
+    [100, 1.1],
+    [1000, 1.1],
+    [7000, 1.1],
+    [12_000, 1.15],
+    [13_500, 1.25],
+    [17_000, 1.3],
+    [40_000, 1.3],
+  ])("unread responses with %i bytes of data hold at most %f times their size", (bytes, factor) => {
+    const server = new StandaloneServer();
+    const writer = server.connect();
+    const reader = server.connect();
+    const reads = Array.from({ length: Math.floor((3 * MIB) / (bytes + 100)) }, (_, i) => {
+      if (i < 300) writer.one(...op.create(`/${i}`, { data: Buffer.alloc(bytes) }));
+      return op.getData(`/${i % 300}`);
+    });
+
+    const received = vi.spyOn(reader, "perform");
+    reader.pipeline(reads, 1);
+    const writes = received.mock.calls.flat().filter(({ type }) => type === "socket.write");
+    const slabs = new Set(writes.map(({ slab }) => slab));
+
+    const sentBytes = writes.reduce((sum, write) => sum + write.bytes.length, 0);
+    const heldBytes = [...slabs].reduce((sum, slab) => sum + slab.memory.length, 0);
+    expect(sentBytes).toBeGreaterThan(2 * MIB);
+    expect(heldBytes / sentBytes).toBeLessThan(factor);
   });
 
   test("single events for a client that does not read are counted with their whole memory", () => {
