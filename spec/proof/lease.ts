@@ -238,7 +238,7 @@ export const LEASE_ACTIONS = {
     about:
       "The leader of e has confirmed that x was alive after s had heard its client at the time t.",
     params: { s, e, x, t, q },
-    guards: { ...CONFIRMED, "the leader has found x alive since t": notAfter(t, touchedAt(e, x)) },
+    guards: { "the leader has found x alive since t": notAfter(t, touchedAt(e, x)), ...CONFIRMED },
     effects: NEW_LEASE,
   },
 
