@@ -23,7 +23,10 @@ export type WriteAccessEvent =
       readonly lastZxidSeen: number;
       readonly lastMoveZxid: number;
     }
-  /** This server has applied a move of the connection's session. */
+  /**
+   * This server has applied a move of the connection's session. Another server's upgrade of a local
+   * session counts as one.
+   */
   | {
       readonly type: "MOVE_APPLIED";
       /** Whether the connection waits for its own move, and how many it has seen since it asked. */

@@ -44,6 +44,9 @@ export interface SessionBounds {
   /** The only server at which the client resumes its session. Default: any. */
   readonly movesTo?: number;
 
+  /** Whether the client sends writes behind a ConnectRequest, as Java's client does. */
+  readonly writesEarly?: boolean;
+
   /** The timeout that the client asks for when it resumes its session. */
   readonly askedMs?: number;
 

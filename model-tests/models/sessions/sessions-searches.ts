@@ -153,6 +153,16 @@ const SEARCHES: readonly SessionSearch[] = [
   },
   {
     ...LOCAL,
+    name: "upgrade after an abandoned move",
+    at: 2,
+    lastsMs: 0,
+    writesEarly: true,
+    writeKinds: ["lock"],
+    budget: { writes: 2, moves: 2 },
+    goals: ["a local session is upgraded"],
+  },
+  {
+    ...LOCAL,
     name: "local session and roles",
     lastsMs: 0,
     writeKinds: ["set", "lock"],
@@ -166,6 +176,7 @@ function boundsText(search: SessionSearch): string {
   const parts = Object.entries(budget).map(([kind, count]) => `${kind} ≤ ${count}`);
   const where = servers === 1 ? "a standalone server" : `s${at} of ${servers} servers`;
   if (movesTo !== undefined) parts.push(`moves only to s${movesTo}`);
+  if (search.writesEarly) parts.push("writes behind a ConnectRequest");
   if (search.hasLateTimers) parts.push("no timers at s1");
   if (lastsMs !== undefined) parts.push(`for ${lastsMs} ms`);
   if (delays !== undefined) parts.push(delays);

@@ -55,12 +55,17 @@ export function take(world: World, [kind, , run]: Step): void {
 }
 
 function* clientSteps(world: World): Generator<Step> {
-  const { writeKinds = ["set"], askedMs = TIMEOUT_MS, movesTo } = world.bounds;
+  const { writeKinds = ["set"], askedMs = TIMEOUT_MS, movesTo, writesEarly = false } = world.bounds;
 
   for (const server of world.servers) {
     const { id, connection, gate } = server;
     if (server.epoch > 0 && (movesTo ?? id) === id) {
-      yield ["Move", `to s${id}`, () => gate.resume(world.connect(askedMs), SESSION, 0)];
+      const move = (): void => {
+        const next = world.connect(askedMs);
+        next.wasUsed = writesEarly;
+        gate.resume(next, SESSION, 0);
+      };
+      yield ["Move", `to s${id}`, move];
       yield ["Dial", `s${id}`, () => server.unread.push(world.connect(askedMs))];
     }
 

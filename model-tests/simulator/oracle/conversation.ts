@@ -463,7 +463,7 @@ export class Conversation {
   /** The error with which a server may, or must, answer without asking its leader; 0 if none. */
   #refusal({ type, bytes, arrivedMs, beganMs }: Call, err: number): number {
     const { config, clock } = this.context.facts;
-    const { response, session } = this.handshake;
+    const { request, response, session } = this.handshake;
 
     const maxWaitMs = config.throttledOpWaitTimeMs;
     const mayBeThrottled =
@@ -473,9 +473,11 @@ export class Conversation {
     if (isTooLong({ type, bytes }, config)) return ErrorCode.BADARGUMENTS;
 
     // A write right behind a ConnectRequest may be refused if the client may have opened another
-    // connection since.
+    // connection since. Before an upgrade, no txn shows whether it has returned to its own server.
     const isEarlyWrite = isWrite(type) && beganMs <= this.handshake.answeredMs;
-    if (err === ErrorCode.CONNECTIONLOSS && isEarlyWrite && session!.timeoutsMs.length > 2) {
+    const mayBeAbandoned =
+      session!.timeoutsMs.length > 2 || request!.lastZxidSeen < session!.upgradedAt;
+    if (err === ErrorCode.CONNECTIONLOSS && isEarlyWrite && mayBeAbandoned) {
       this.#hasLastRequest = true;
       return err;
     }

@@ -138,6 +138,9 @@ export class Session {
   /** The zxid of the last committed move of the session to a new connection. */
   movedAt = 0;
 
+  /** The zxid of the committed upgrade of the session, if it was local. */
+  upgradedAt = 0;
+
   /** The number of the session's moves: those proposed by leaders, and those made while local. */
   moves = 0;
 

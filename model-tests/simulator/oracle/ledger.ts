@@ -226,6 +226,9 @@ export class Ledger {
     }
 
     if (cxid === MOVE_CXID) session.movedAt = zxid;
+    if (body.type === OpCode.createSession && this.#facts.config.localSessionsEnabled) {
+      session.upgradedAt = zxid;
+    }
     if (errorsOf(body).includes(ErrorCode.SESSIONMOVED)) {
       // A newer connection that waits with the same xid is closed.
       if (cxid !== MOVE_CXID) session.newest.connection = 0;

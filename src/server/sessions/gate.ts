@@ -209,6 +209,10 @@ export class SessionGate<C extends SessionConnection> {
       this.orphans.delete(sessionId);
       this.fence.moved(txn, connection);
     } else if (txn.type === OpCode.createSession) {
+      // A local session has no moves, so only its upgrade shows the other servers that its client
+      // may have left the connections that it opened to them.
+      if (this.#isUpgradeElsewhere(sessionId)) this.fence.moved(txn, connection);
+
       this.local?.applied(txn);
       if (connection !== undefined) this.#created(connection);
     } else if (txn.type === OpCode.closeSession) {
@@ -283,6 +287,11 @@ export class SessionGate<C extends SessionConnection> {
 
     this.local.create(connection);
     this.revalidated(connection.sessionId, true);
+  }
+
+  /** With local sessions, every createSession is an upgrade. */
+  #isUpgradeElsewhere(sessionId: SessionId): boolean {
+    return this.#options.settings.localSessionsEnabled && !this.local?.isHomeOf(sessionId);
   }
 
   /** A createSession was applied. It may also be an upgrade, which nobody awaits. */

@@ -57,6 +57,11 @@ export class LocalSessions {
     return this.tracker.sessions.get(id)?.stateName === "local.private";
   }
 
+  /** Whether the session is local, or this server is upgrading it. */
+  isHomeOf(id: SessionId): boolean {
+    return this.tracker.sessions.has(id);
+  }
+
   timeoutOf(id: SessionId): number | undefined {
     return this.tracker.sessions.get(id)?.timeoutMs;
   }

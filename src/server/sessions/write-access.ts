@@ -39,7 +39,7 @@ export class WriteFence<C extends SessionConnection> {
     this.send(connection, { type: "RESUMED", socket, newestSocket, lastZxidSeen, lastMoveZxid });
   }
 
-  /** A move was applied. `connection`: that of its session, if it has one here. */
+  /** A move, or another server's upgrade, was applied. `connection`: that of its session here. */
   moved({ sessionId, zxid }: Txn, connection: C | undefined): void {
     this.lastMoveZxids.set(sessionId, zxid);
     if (connection === undefined) return;
