@@ -306,24 +306,9 @@ export class DataTree {
     return names;
   }
 
-  /** Number of nodes below this one, but at most `max`, at which the count stops. */
-  descendantCount(node: Znode, max = Number.POSITIVE_INFINITY): number {
-    const store = this.#store;
-    if (node === ROOT) return Math.min(store.count - 1, max);
-
-    // Walk the subtree depth first. `end` is the first node that is outside it.
-    const end = store.nextAfterSubtree(node);
-    let count = 0;
-    for (
-      let here = store.firstChild(node);
-      here !== NO_NODE && here !== end && count < max;
-      count++
-    ) {
-      reportProgress();
-      const child = store.firstChild(here);
-      here = child === NO_NODE ? store.nextAfterSubtree(here) : child;
-    }
-    return count;
+  /** Number of nodes below this one. */
+  descendantCount(node: Znode): number {
+    return this.#store.descendantCount(node);
   }
 
   /** Writes the Stat that clients see, 68 bytes. */

@@ -134,7 +134,6 @@ export const READS: readonly Cost[] = [
       client.repeat(10_000, plain(OpCode.getAllChildrenNumber, "/"));
       await client.answered();
 
-      // The server knows the size of the whole tree. Only a subtree makes it visit the nodes.
       const counts = range(200).map(() => plain(OpCode.getAllChildrenNumber, "/many"));
       await client.call(counts);
 

@@ -76,8 +76,8 @@ export function answerBytes(
     );
   }
 
-  // These may visit the whole tree, even for a short answer.
-  if (op === OpCode.getEphemerals || op === OpCode.getAllChildrenNumber) return MAX_MEASURED_BYTES;
+  // This visits all of the session's ephemeral nodes, even for a short answer.
+  if (op === OpCode.getEphemerals) return MAX_MEASURED_BYTES;
 
   // Each path takes time, and may cause an event.
   if (isSetWatches(op) && end - at > SMALL_BYTES.value) return MAX_MEASURED_BYTES;
@@ -95,8 +95,8 @@ export function answerBytes(
     return nodeAnswerBytes(tree, op, node);
   }
 
-  const listed = tree.descendantCount(node, MAX_MEASURED_BYTES / LISTED_PATH_BYTES);
-  return SMALL_REPLY_BYTES + listed * LISTED_PATH_BYTES;
+  const listBytes = tree.descendantCount(node) * LISTED_PATH_BYTES;
+  return SMALL_REPLY_BYTES + Math.min(listBytes, MAX_MEASURED_BYTES);
 }
 
 /**

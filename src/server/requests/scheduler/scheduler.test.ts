@@ -14,7 +14,7 @@ import type { ServingConfig } from "../base/serving-options.ts";
 const MIB = 2 ** 20;
 
 /** A read that is not small, whatever the tree holds. */
-const COUNT_NODES = op.plain(OpCode.getAllChildrenNumber, "/");
+const LIST_EPHEMERALS = op.plain(OpCode.getEphemerals, "/");
 
 /** A server on which each read takes `readMs`, with the node /a and these clients. */
 function crowd(size: number, readMs: number, config: Partial<ServingConfig> = {}) {
@@ -54,7 +54,7 @@ const upTo = (count: number): number[] => Array.from({ length: count }, (_, i) =
 
 describe.each([
   ["quick lookups", op.exists("/a"), 0.002, 200],
-  ["slow reads", COUNT_NODES, 2, 3],
+  ["slow reads", LIST_EPHEMERALS, 2, 3],
 ])("a crowd that pipelines %s", (_, read, readMs, count) => {
   test("gets two slices of each turn, and all its answers in order", () => {
     const { server, clients } = crowd(100, readMs);
@@ -130,7 +130,7 @@ describe("a session", () => {
 
   test("does not expire while its requests wait in the line", () => {
     const { server, clients } = crowd(100, 5);
-    arrive(clients, repeated(1, COUNT_NODES));
+    arrive(clients, repeated(1, LIST_EPHEMERALS));
     passHalfMinute(server);
 
     const last = clients.at(-1)!;
@@ -189,7 +189,7 @@ describe("reads behind a write", () => {
     server.immediate = false;
     arrive(
       clients,
-      Buffer.concat([request(0, ...op.setData("/a", "x")), repeated(9, COUNT_NODES)]),
+      Buffer.concat([request(0, ...op.setData("/a", "x")), repeated(9, LIST_EPHEMERALS)]),
     );
 
     server.commit();
@@ -270,7 +270,7 @@ describe("long writes", () => {
 
   test("do not stay in memory after they have waited in the line", () => {
     const { server, clients, bystander } = crowd(1, 5);
-    arrive([bystander], repeated(1, COUNT_NODES));
+    arrive([bystander], repeated(1, LIST_EPHEMERALS));
     upload(clients);
     expect(clients[0]!.paused).toBe(true);
 

@@ -28,7 +28,7 @@ import {
   ttlOwner,
 } from "../../tree/ephemeral-owner.ts";
 import { isValidLimitsText, QUOTA_PATH, STATS_NAME } from "../../tree/quota.ts";
-import { NO_NODE, NODE_BYTES, type Znode } from "../../tree/store/znode-records.ts";
+import { NO_NODE, NODE_BYTES } from "../../tree/store/znode-records.ts";
 import type { ServingConfig } from "../base/serving-options.ts";
 import { type Check, resultOfCheck } from "../keeper/checks.ts";
 import type { ChangeRecord, ChangeRecords, OwnedNodes } from "./change-records.ts";
@@ -104,9 +104,6 @@ export class PrepareChange {
   /** At most this many nodes must be counted for its further quotas. */
   #countedNodes = 0;
 
-  /** The results of `#descendantsInTree` for the current request; null until there is one. */
-  #descendantCounts: Map<Znode, number> | null = null;
-
   /** Number of nodes that the recursive removes of the current request have looked at. */
   #searchedNodes = 0;
 
@@ -145,7 +142,6 @@ export class PrepareChange {
     this.#spareBytes.left = spareBytes;
     this.#hasSetQuota = false;
     this.#countedNodes = 0;
-    this.#descendantCounts = null;
     this.#searchedNodes = 0;
     this.exceededLimit = null;
   }
@@ -598,30 +594,15 @@ export class PrepareChange {
     return this.#database.acls.memoryToAdd(acl);
   }
 
-  /**
-   * An upper bound for the number of nodes that will be below this path. The count stops where it
-   * exceeds MAX_COUNTED_NODES.
-   */
+  /** An upper bound for the number of nodes that will be below this path. */
   #maxDescendants(path: string): number {
     if ((this.#records.get(path)?.childCount ?? 0) === 0) return 0;
 
     const node = this.#database.tree.get(path);
-    const inTree = node === undefined ? 0 : this.#descendantsInTree(node);
+    const inTree = node === undefined ? 0 : this.#database.tree.descendantCount(node);
 
     // Any pending change may add a node there, also those of the current multi.
     return inTree + this.#records.pendingChanges;
-  }
-
-  /** The tree does not change while a request is prepared, so one count for each node is enough. */
-  #descendantsInTree(node: Znode): number {
-    this.#descendantCounts ??= new Map();
-
-    let count = this.#descendantCounts.get(node);
-    if (count === undefined) {
-      count = this.#database.tree.descendantCount(node, MAX_COUNTED_NODES + 1);
-      this.#descendantCounts.set(node, count);
-    }
-    return count;
   }
 
   /**

@@ -98,10 +98,10 @@ const TWO_32 = 2 ** 32;
 const RECORD_WORDS = 1 << RECORD_BITS;
 
 /**
- * What a node takes besides its name and data: its record, two words here to find that, two buckets
- * of the PathIndex, and one word in the Arena.
+ * What a node takes besides its name and data: its record, two words here to find that, the number
+ * of its descendants, two buckets of the PathIndex, and one word in the Arena.
  */
-export const NODE_BYTES = 4 * (RECORD_WORDS + 5);
+export const NODE_BYTES = 4 * (RECORD_WORDS + 6);
 
 export const NO_NODE = 0 as Znode;
 export const ROOT = 1 as Znode;
@@ -118,6 +118,9 @@ export class ZnodeRecords {
 
   /** The node at each position. After those in use come the numbers of deleted nodes, and zeros. */
   #nodes: Int32Array = new Int32Array(INITIAL_NODES);
+
+  /** The number of nodes below each node. A record has no room for it. */
+  #descendants: Int32Array = new Int32Array(INITIAL_NODES);
 
   /** The memory of all pages in bytes. */
   get pageBytes(): number {
@@ -161,6 +164,17 @@ export class ZnodeRecords {
     page[at + 1] = value - high * TWO_32;
   }
 
+  descendantCount(node: Znode): number {
+    return this.#descendants[node]!;
+  }
+
+  /** A child of `parent` was added (1) or removed (-1). */
+  protected countDescendant(parent: Znode, change: 1 | -1): void {
+    for (let above = parent; above !== NO_NODE; above = this.word(above, PARENT) as Znode) {
+      this.#descendants[above]! += change;
+    }
+  }
+
   /** Allocates a record filled with zeros. */
   take(): Znode {
     const position = this.#records++;
@@ -170,6 +184,7 @@ export class ZnodeRecords {
     if (position === this.#nodes.length) {
       this.#nodes = doubled(this.#nodes);
       this.#positions = doubled(this.#positions);
+      this.#descendants = doubled(this.#descendants);
     }
 
     // If no deleted node has left its number here, all numbers below `position` are in use.
@@ -216,6 +231,7 @@ export class ZnodeRecords {
     this.#records = 1;
     this.#positions = new Int32Array(INITIAL_NODES);
     this.#nodes = new Int32Array(INITIAL_NODES);
+    this.#descendants = new Int32Array(INITIAL_NODES);
   }
 }
 

@@ -710,6 +710,7 @@ export class ZnodeStore extends ZnodeRecords {
     if (next !== NO_NODE) this.setWord(next, PREVIOUS_SIBLING, node);
     this.setWord(parent, FIRST_CHILD, node);
     this.setWord(parent, CHILD_COUNT, this.word(parent, CHILD_COUNT) + 1);
+    this.countDescendant(parent, 1);
   }
 
   /** Takes `node` out of its parent's list of children. */
@@ -726,6 +727,7 @@ export class ZnodeStore extends ZnodeRecords {
     }
     if (next !== NO_NODE) this.setWord(next, PREVIOUS_SIBLING, previous);
     this.setWord(parent, CHILD_COUNT, this.word(parent, CHILD_COUNT) - 1);
+    this.countDescendant(parent, -1);
   }
 }
 
