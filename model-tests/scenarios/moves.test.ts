@@ -158,6 +158,39 @@ test("a write behind a ConnectRequest that is older than the last move is refuse
   expect(headerOf((await patient(SET_OLD))[0]).err).toBe(ErrorCode.OK);
 });
 
+// A proxy or a retransmission can deliver the abandoned connection long after the move.
+test.for(["its disk", "a snapshot"])(
+  "such a write is also refused by a server that has loaded the move from %s",
+  async (source) => {
+    const ensemble = await startEnsemble(1, "commitLogCount=5");
+    const leader = ensemble.leader()!;
+    const loader = ensemble.servers.find(({ server }) => server?.view.mode() === "follower")!;
+    const sessionId = sessionIn(await (await dial(ensemble, leader))(greeting(0n)));
+
+    const zk = ensemble.client({ servers: `${leader.name}:2181` });
+    const { zxid: lastZxidSeen } = headerOf(
+      (await (await dial(ensemble, leader))(greeting(sessionId), request(1, ...op.sync("/"))))[1],
+    );
+    if (source === "a snapshot") loader.crash({ losesPower: false });
+
+    const moved = await dial(ensemble, leader);
+    await moved(greeting(sessionId));
+    await moved(request(4, ...op.setData("/", "new")));
+    await ensemble.get(zk.create("/filler"));
+    for (let i = 0; i < 20; i++) await ensemble.get(zk.setData("/filler", Buffer.alloc(100_000)));
+
+    if (source === "its disk") loader.crash({ losesPower: false });
+    loader.start();
+    await ensemble.until(() => ensemble.serving().includes(loader), 10_000);
+    expect(leader.server!.counters.snapsSent).toBe(source === "a snapshot" ? 1 : 0);
+
+    const abandoned = await dial(ensemble, loader);
+    const [, reply] = await abandoned(greeting(sessionId, lastZxidSeen), SET_OLD);
+    expect(String((await ensemble.get(zk.getData("/"))).data)).toBe("new");
+    expect(headerOf(reply).err).toBe(ErrorCode.CONNECTIONLOSS);
+  },
+);
+
 test.for([
   [
     "servers ignore moves",

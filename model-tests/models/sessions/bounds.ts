@@ -14,6 +14,10 @@ export interface Budget {
   readonly elections?: number;
   readonly relinks?: number;
   readonly restarts?: number;
+
+  /** Trees that a follower gets in one piece, from its leader or from its disk, without their txns. */
+  readonly snapshots?: number;
+
   readonly preVotes?: number;
   readonly blocks?: number;
   readonly orders?: number;
@@ -46,6 +50,9 @@ export interface SessionBounds {
 
   /** Whether the client sends writes behind a ConnectRequest, as Java's client does. */
   readonly writesEarly?: boolean;
+
+  /** Whether an abandoned ConnectRequest arrives together with a write, and nothing follows it. */
+  readonly abandonsWrite?: boolean;
 
   /** The timeout that the client asks for when it resumes its session. */
   readonly askedMs?: number;

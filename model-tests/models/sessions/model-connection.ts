@@ -25,6 +25,9 @@ export class ModelConnection implements SessionConnection {
   /** The write that is not answered yet. */
   write: { readonly kind: WriteKind; isSubmitted: boolean } | null = null;
 
+  /** Whether a write has arrived with the ConnectRequest, and is not read yet. */
+  hasUnreadWrite = false;
+
   /** The most urgent part of the unsent output. */
   output: "ping" | "event" | "response" | null = null;
 
@@ -73,6 +76,7 @@ export class ModelConnection implements SessionConnection {
     this.phase = "closed";
     this.awaitsMove = false;
     this.write = null;
+    this.hasUnreadWrite = false;
     this.output = null;
     this.wasAnsweredAsOwner = false;
     this.writeAccess = accessTable.initial;

@@ -127,7 +127,21 @@ export class ModelServer {
   // ---- roles
 
   /** Ends the role, and applies what is committed. */
-  leave({ dropsClients }: { readonly dropsClients: boolean }): void {
+  leave(options: { readonly dropsClients: boolean }): void {
+    this.#endRole(options);
+    while (this.applied < this.#world.log.length) this.applyNext();
+  }
+
+  /** Gets the committed tree without its txns, and follows the same leader again. */
+  loadSnapshot(): void {
+    this.#endRole({ dropsClients: true });
+    while (this.applied < this.#world.log.length) this.#changeTree();
+
+    this.gate.fence.treeReplaced(zxidAt(this.applied - 1));
+    this.serve("follower");
+  }
+
+  #endRole({ dropsClients }: { readonly dropsClients: boolean }): void {
     this.gate.roleEnded();
     this.upward = [];
     this.downward = [];
@@ -136,7 +150,6 @@ export class ModelServer {
       if (this.connection !== undefined) this.#end(this.connection);
       this.gate.clientsDropped();
     }
-    while (this.applied < this.#world.log.length) this.applyNext();
   }
 
   /** Begins to serve under the current leader, which may be this server. */
@@ -212,21 +225,13 @@ export class ModelServer {
   }
 
   applyNext(): void {
-    const txn = this.#world.log[this.applied++]!;
+    const txn = this.#changeTree();
     const { body } = txn;
     const { connection } = this;
 
     if (txn.sessionId === BYSTANDER) {
-      this.sessions.delete(BYSTANDER);
       this.gate.applied(txn, undefined);
       return;
-    }
-
-    this.hasLock ||= txn.write === "lock";
-    if (body.type === OpCode.createSession) this.sessions.set(SESSION, body.timeOut);
-    if (body.type === OpCode.closeSession) {
-      this.sessions.delete(SESSION);
-      this.hasLock = false;
     }
 
     this.gate.orphans.take(txn);
@@ -234,6 +239,17 @@ export class ModelServer {
       this.#answerWrite(connection, body.type === OpCode.error ? body.err : ErrorCode.OK);
     }
     this.gate.applied(txn, connection);
+  }
+
+  /** Applies the next txn to the tree alone, and returns it. */
+  #changeTree(): ModelTxn {
+    const txn = this.#world.log[this.applied++]!;
+    const { body, sessionId } = txn;
+
+    if (body.type === OpCode.createSession) this.sessions.set(sessionId, body.timeOut);
+    if (body.type === OpCode.closeSession) this.sessions.delete(sessionId);
+    this.hasLock = (this.hasLock || txn.write === "lock") && !isClose(txn);
+    return txn;
   }
 
   #answerWrite(connection: ModelConnection, error: number): void {
@@ -305,7 +321,11 @@ export class ModelServer {
         connection.phase = "served";
         connection.output = "event";
       },
-      read: (connection) => this.gate.fence.send(connection, { type: "INPUT_EXHAUSTED" }),
+      read: (connection) => {
+        if (connection.hasUnreadWrite) this.write(connection, "set");
+        connection.hasUnreadWrite = false;
+        this.gate.fence.send(connection, { type: "INPUT_EXHAUSTED" });
+      },
       awaitMove: (connection) => {
         connection.awaitsMove = true;
       },

@@ -31,6 +31,8 @@ const GOALS = {
     connections.some(({ awaitsMove }) => awaitsMove),
   "a late write is rejected": ({ log }: World) =>
     log.some(({ type, cxid }) => type === OpCode.error && cxid > 0),
+  "a write behind a ConnectRequest is committed": ({ log }: World) =>
+    log.some(({ write }) => write === "set"),
   "a local session is upgraded": ({ log }: World) => log.length > 1 && log[0]!.cxid === 0,
   "a write takes another way": ({ strays }: World) => strays.length > 0,
   "a third leader has a floor": ({ leader }: World) =>

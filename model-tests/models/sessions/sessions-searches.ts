@@ -77,6 +77,14 @@ const SEARCHES: readonly SessionSearch[] = [
   },
   {
     ...AT_FOLLOWER,
+    name: "move within a snapshot",
+    lastsMs: 0,
+    abandonsWrite: true,
+    budget: { moves: 1, dials: 1, snapshots: 1 },
+    goals: ["a write behind a ConnectRequest is committed"],
+  },
+  {
+    ...AT_FOLLOWER,
     name: "move to the leader",
     movesTo: 2,
     budget: { moves: 1 },
@@ -177,6 +185,7 @@ function boundsText(search: SessionSearch): string {
   const where = servers === 1 ? "a standalone server" : `s${at} of ${servers} servers`;
   if (movesTo !== undefined) parts.push(`moves only to s${movesTo}`);
   if (search.writesEarly) parts.push("writes behind a ConnectRequest");
+  if (search.abandonsWrite) parts.push("a write with each abandoned ConnectRequest");
   if (search.hasLateTimers) parts.push("no timers at s1");
   if (lastsMs !== undefined) parts.push(`for ${lastsMs} ms`);
   if (delays !== undefined) parts.push(delays);

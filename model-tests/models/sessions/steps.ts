@@ -22,6 +22,7 @@ export const STEP_KINDS = {
   Elect: "elections",
   Relink: "relinks",
   Restart: "restarts",
+  Snapshot: "snapshots",
   PreVote: "preVotes",
   Block: "blocks",
   Order: "orders",
@@ -72,7 +73,8 @@ function* clientSteps(world: World): Generator<Step> {
     if (server.unread.length > 0) {
       const arrive = (): void => {
         const late = server.unread.shift()!;
-        late.wasUsed = true;
+        late.hasUnreadWrite = world.bounds.abandonsWrite ?? false;
+        late.wasUsed = !late.hasUnreadWrite;
         gate.resume(late, SESSION, 0);
       };
       yield ["LateRequest", `at s${id}`, arrive];
@@ -113,6 +115,7 @@ function* linkSteps(world: World): Generator<Step> {
     if (server === leader.server || !leader.hasQuorum) continue;
     if (server.isCurrent) {
       yield* relinks(world, server);
+      yield ["Snapshot", `at s${id}`, () => server.loadSnapshot()];
     } else if (!isCutOff(world, server)) {
       yield ["Join", `s${id}`, () => world.join(server)];
     }

@@ -473,10 +473,11 @@ export class Conversation {
     if (isTooLong({ type, bytes }, config)) return ErrorCode.BADARGUMENTS;
 
     // A write right behind a ConnectRequest may be refused if the client may have opened another
-    // connection since. Before an upgrade, no txn shows whether it has returned to its own server.
+    // connection since. Before an upgrade, no txn shows whether it has returned to its own server,
+    // and a loaded tree shows no moves at all.
     const isEarlyWrite = isWrite(type) && beganMs <= this.handshake.answeredMs;
-    const mayBeAbandoned =
-      session!.timeoutsMs.length > 2 || request!.lastZxidSeen < session!.upgradedAt;
+    const unknownUpTo = Math.max(session!.upgradedAt, this.context.loadedZxid());
+    const mayBeAbandoned = session!.timeoutsMs.length > 2 || request!.lastZxidSeen < unknownUpTo;
     if (err === ErrorCode.CONNECTIONLOSS && isEarlyWrite && mayBeAbandoned) {
       this.#hasLastRequest = true;
       return err;

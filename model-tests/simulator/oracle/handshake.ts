@@ -31,6 +31,9 @@ export interface ConnectionContext {
   /** Whether the server already has maxClientCnxns other connections. */
   readonly isOneTooMany: boolean;
 
+  /** The zxid of the tree that this process has last loaded, from its disk or from its leader. */
+  loadedZxid(): number;
+
   /** Called when a sync is answered at this zxid. */
   synced(call: Call, zxid: number): void;
 }

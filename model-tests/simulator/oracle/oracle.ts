@@ -90,6 +90,9 @@ interface Watched {
   /** The epoch in which the server serves, or has last served. */
   epoch: number;
 
+  /** The zxid of the tree that the process has last loaded, from its disk or from its leader. */
+  loadedZxid: number;
+
   /** When a voter has stopped serving, by its own clock; null while it serves. */
   lostLeaderMs: number | null;
 
@@ -260,6 +263,7 @@ export class Oracle implements Facts {
       fallbacks: new Fallbacks(this, this.ledger, files, id, server),
       mode: null,
       epoch: 0,
+      loadedZxid: 0,
       lostLeaderMs: null,
       broadcast: null,
       largeRequestsRejected: 0,
@@ -287,6 +291,9 @@ export class Oracle implements Facts {
     });
     if (this.config.reconfigEnabled) this.#watchElections(server);
     before(server.replica, "receive", () => this.#wrongTrees.delete(id));
+    before(server.service.sessions.fence, "treeReplaced", () => {
+      watched.loadedZxid = server.database.lastProcessedZxid;
+    });
     before(server.service, "committed", (txn) => {
       // While a fuzzy snapshot is being completed, the tree need not match any zxid.
       if (watched.mode !== null && server.database.exact) this.#applied(id, server, txn);
@@ -458,6 +465,7 @@ export class Oracle implements Facts {
       process: watched.server,
       connection,
       isOneTooMany: maxClientCnxns > 0 && conversations.size >= maxClientCnxns,
+      loadedZxid: () => watched.loadedZxid,
       synced: (call, zxid) => this.#synced(call, zxid),
     });
 

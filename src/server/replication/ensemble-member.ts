@@ -537,7 +537,10 @@ export class EnsembleMember {
       logger,
       tracer,
       nowMs: () => environment.monotonicMs(),
-      treeReplaced: () => this.#reconfiguration.treeReplaced(),
+      treeReplaced: () => {
+        this.#reconfiguration.treeReplaced();
+        this.#options.service.sessions.fence.treeReplaced(replica.lastProcessed);
+      },
       exit: (code, reason) => {
         logger({ level: "error", message: `the server stops: ${reason}` });
         effects().push({ type: "process.exit", code, reason });

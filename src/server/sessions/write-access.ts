@@ -4,7 +4,7 @@ import {
   type WriteAccessEvent,
   writeAccessMachine,
 } from "../../../spec/session/write-access.machine.ts";
-import type { SessionId, Zxid } from "../../../spec/vocabulary.ts";
+import { type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { compileTable, UNEXPECTED } from "../../common/charts/compiled-table.ts";
 import type { Txn } from "../../common/protocol/txn.ts";
 import { threshold } from "../../common/threshold.ts";
@@ -18,7 +18,10 @@ const MIN_ENTRIES_BETWEEN_PRUNES = threshold("newest sockets", 1000, 1);
 export class WriteFence<C extends SessionConnection> {
   readonly #clients: Clients<C>;
 
-  /** For each open session, the zxid of the last move that this process has applied. */
+  /** The zxid up to which the tree was loaded. Any txn up to it may have been any session's move. */
+  private loadedZxid = ZERO_ZXID;
+
+  /** For each open session, the zxid of the last move that was applied since then. */
   private readonly lastMoveZxids = new Map<SessionId, Zxid>();
 
   /**
@@ -35,7 +38,7 @@ export class WriteFence<C extends SessionConnection> {
   resumed(connection: C, sessionId: SessionId, lastZxidSeen: number): void {
     const { socket } = connection;
     const newestSocket = this.#recordSocket(sessionId, socket);
-    const lastMoveZxid = this.lastMoveZxids.get(sessionId) ?? lastZxidSeen;
+    const lastMoveZxid = this.lastMoveZxids.get(sessionId) ?? this.loadedZxid;
     this.send(connection, { type: "RESUMED", socket, newestSocket, lastZxidSeen, lastMoveZxid });
   }
 
@@ -47,6 +50,12 @@ export class WriteFence<C extends SessionConnection> {
     if (connection.isOpening) connection.appliedMoves++;
     const { isOpening, appliedMoves, isBusy } = connection;
     this.send(connection, { type: "MOVE_APPLIED", isOpening, appliedMoves, isBusy });
+  }
+
+  /** Recovery or a leader's snapshot has replaced the tree, which does not show its moves. */
+  treeReplaced(zxid: Zxid): void {
+    this.loadedZxid = zxid;
+    this.lastMoveZxids.clear();
   }
 
   /** Takes a step of the connection's chart. Returns its effect, on which a write depends. */

@@ -87,7 +87,8 @@ export interface RoleServices {
 
   /**
    * Recovery or a leader's snapshot has replaced the tree. What was not written by a txn, such as
-   * the configuration in /zookeeper/config, must be written again.
+   * the configuration in /zookeeper/config, must be written again, and no earlier move of a
+   * session is known.
    */
   treeReplaced(): void;
 
