@@ -19,8 +19,8 @@ import {
 import { join } from "node:path";
 import { sort } from "d3-array";
 import { fingerprintOf } from "./build-fingerprint.ts";
+import { CACHE } from "./cache.ts";
 import { inCheckout } from "./checkout.ts";
-import { CACHE } from "./processes/installed.ts";
 
 const BUILDS = join(CACHE, "builds");
 

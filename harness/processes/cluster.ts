@@ -18,7 +18,7 @@ import { ProcessDisks } from "./disk/process-disks.ts";
 import { Ensemble } from "./ensemble.ts";
 import { Network } from "./network/network.ts";
 import { HOST, type ServerPorts } from "./ports.ts";
-import { RecordedStates } from "./recorded-states.ts";
+import { RECORDINGS, RecordedStates } from "./recorded-states.ts";
 import { digestsOf, lastZxidOf, Roles } from "./roles.ts";
 import { ServerProcess } from "./server-process.ts";
 import { SUPER_HEADERS } from "./super-user.ts";
@@ -78,9 +78,6 @@ const SETTINGS = [
   "preAllocSize=512",
   "zoetrope.scrubInterval=0",
 ];
-
-/** The folder of a server in which each of its processes leaves a recording. */
-export const RECORDINGS = "recordings";
 
 /** Delay in ms after which a server that ended by itself is restarted, as by a service manager. */
 const RESTART_AFTER_MS = 800;

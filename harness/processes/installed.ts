@@ -5,9 +5,9 @@
  */
 
 import { existsSync, readdirSync } from "node:fs";
-import { homedir } from "node:os";
 import { join } from "node:path";
 import { execaSync } from "execa";
+import { CACHE } from "../cache.ts";
 
 const SLF4J = "/usr/share/java/slf4j-simple.jar";
 
@@ -37,9 +37,6 @@ export const apacheTlsClassPath: string | null = (() => {
     ? null
     : [apacheClassPath, ...jars.map((name) => `/usr/share/java/${name}`)].join(":");
 })();
-
-/** Where the scripts in .ci put their downloads, and fault runs the builds of their servers. */
-export const CACHE = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "zoetrope");
 
 /** The folder with ClickHouse's engine for Python, which `.ci/fetch-clickhouse` makes, or null. */
 export const clickHouseHome: string | null = existsSync(join(CACHE, "clickhouse", "release"))

@@ -8,6 +8,9 @@ import {
   type RecordedTurn,
 } from "../../src/host/recording/format.ts";
 
+/** The folder of a server in which each of its processes leaves a recording. */
+export const RECORDINGS = "recordings";
+
 /** Many states last only a few milliseconds. */
 const POLL_MS = 2;
 

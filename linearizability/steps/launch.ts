@@ -7,7 +7,7 @@ import { join } from "node:path";
 import * as S from "effect/Schema";
 import { execa, execaSync } from "execa";
 import { type Modules, toolsWithBuild } from "../../harness/kept-builds.ts";
-import { RECORDINGS } from "../../harness/processes/cluster.ts";
+import { RECORDINGS } from "../../harness/processes/recorded-states.ts";
 import { type RunFolder, serverPath } from "../history/run-folder.ts";
 import { CheckedSteps } from "./result.ts";
 

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { RECORDINGS } from "../../harness/processes/cluster.ts";
+import { RECORDINGS } from "../../harness/processes/recorded-states.ts";
 import { UsageError } from "../../src/cli/command-line.ts";
 import {
   decodeValue,

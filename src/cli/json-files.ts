@@ -6,6 +6,8 @@
  * Servers and the client must not import this file, because loading effect is slow, and the npm
  * package does not depend on it.
  */
+// Schemas are compiled when they are first used, because a history has millions of lines.
+import "effect/schema/SchemaJITCompiler/enable";
 import { writeFileSync } from "node:fs";
 import type { Codec } from "effect/Schema";
 import { decodeUnknownResult, encodeSync } from "effect/SchemaParser";

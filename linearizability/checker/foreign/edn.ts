@@ -19,16 +19,21 @@ class ExactParser extends EDNListParser {
 
   override match(): void {
     const token = this.state;
+    if (token === "") return;
+
+    if (token.startsWith(":")) {
+      this.result = Symbol.for(token) as never;
+      this.state = "";
+      return;
+    }
+
     // The library would take ##NaN and ##Inf for tags.
     if (token.startsWith("##")) this.state = "NaN";
     super.match();
-    if (token === "") return;
 
     const [, digits] = /^\+?(-?(?:0|[1-9]\d*))N?$/.exec(token) ?? [];
     if (digits !== undefined) {
       this.result = Number.isSafeInteger(Number(digits)) ? Number(digits) : BigInt(digits);
-    } else if (token.startsWith(":")) {
-      this.result = Symbol.for(token) as never;
     } else if (/^[-+]?\d/.test(token)) {
       this.result = { sym: token };
     }

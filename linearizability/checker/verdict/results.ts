@@ -54,11 +54,14 @@ export interface Checked extends Pick<Guarantee, "name" | "statement"> {
 /** These units are counted in the history, so that zero means that there was nothing to check. */
 const OF_HISTORY: readonly Unit[] = ["watch events", "syncs", "digests", "ACL decisions"];
 
+/** Counting visits every operation, and the terminal, the page and the summary all need it. */
+const knownCounts = new WeakMap<Judgement, Record<Unit, number>>();
+
 /** The result for each guarantee, under two headings. */
 export function guaranteesOf(
   judgement: Judgement,
 ): { readonly heading: string; readonly checked: Checked[] }[] {
-  const counts = countsOf(judgement);
+  const counts = knownCounts.getOrInsertComputed(judgement, countsOf);
   const checked = (guarantee: Guarantee): Checked => {
     const { name, statement, unit } = guarantee;
     const [status, result] = resultOf(judgement, guarantee, counts[unit]);
@@ -199,30 +202,24 @@ function countsOf({
 }: Judgement): Record<Unit, number> {
   const { operations, events, digests } = history;
   const counts = countsAsWork(operations, experience);
-  const answered = operations.op
-    .subarray(0, operations.count)
-    .filter((_, i) => counts(i) && operations.isAnswered(i));
-  const sessions = operations.session
-    .subarray(0, operations.count)
-    .filter((_, i) => counts(i) && operations.outcome[i] === Outcome.ok);
+  const { op, outcome, session } = operations;
 
-  const wasExecuted = (i: number) =>
-    operations.outcome[i] === Outcome.ok || zxidCheck?.timeline.fate[i] === Fate.resolved;
+  const all = range(operations.count);
+  const answered = all.filter((i) => counts(i) && operations.isAnswered(i));
+  const succeeded = answered.filter((i) => outcome[i] === Outcome.ok);
+  const wasExecuted = (i: number): boolean =>
+    outcome[i] === Outcome.ok || zxidCheck?.timeline.fate[i] === Fate.resolved;
 
   return {
     operations: answered.length,
-    writes: answered.filter((op) => isWrite(op) && op !== Op.closeSession).length,
-    reads: answered.filter(isRead).length,
-    multis: answered.filter((op) => op === Op.multi || op === Op.keeperMulti).length,
+    writes: answered.filter((i) => isWrite(op[i]!) && op[i] !== Op.closeSession).length,
+    reads: answered.filter((i) => isRead(op[i]!)).length,
+    multis: answered.filter((i) => op[i] === Op.multi || op[i] === Op.keeperMulti).length,
     syncs: syncsOf(history, counts, { hasZxids: zxidCheck !== null }),
     "watch events": events.length,
-    "ephemeral nodes": range(operations.count).filter(
-      (i) => wasExecuted(i) && createsEphemeral(operations, i),
-    ).length,
-    "ACL decisions": range(operations.count).filter(
-      (i) => counts(i) && operations.isAnswered(i) && isAboutAcl(operations, i),
-    ).length,
-    sessions: new Set(sessions).size,
+    "ephemeral nodes": all.filter((i) => wasExecuted(i) && createsEphemeral(operations, i)).length,
+    "ACL decisions": answered.filter((i) => isAboutAcl(operations, i)).length,
+    sessions: new Set(succeeded.map((i) => session[i])).size,
     transactions: zxidCheck?.log?.count ?? 0,
     digests: digests.length,
     servers: manifest.servers.length,
