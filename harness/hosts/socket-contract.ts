@@ -200,6 +200,15 @@ function testSending(open: Open): void {
     },
   );
 
+  test("the memory of a turn's only write is not released before all of it is taken", async () => {
+    const { host, dialed, accepted } = await open();
+    const slab = overwrittenSlab(FLOOD.length);
+    FLOOD.copy(slab.memory);
+    host.emit(accepted.write(slab.memory, slab));
+
+    expect((await dialed.receives(FLOOD.length)).equals(FLOOD), "the same bytes").toBe(true);
+  });
+
   test.for(["accepted", "dialed"] as const)(
     "a paused %s socket gets no data, and its peer is not drained until it is resumed",
     async (side) => {

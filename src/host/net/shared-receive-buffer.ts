@@ -4,22 +4,13 @@
  * size, and leaves it to the garbage collector.
  */
 import { type BoundSocket, createServer, type Server, Socket } from "node:net";
+import { MAX_SHARE_BYTES, shareOfCrowd } from "./crowd-share.ts";
 
-/**
- * Large enough to drain even a busy connection with one read, and small enough for a core's cache.
- */
-const RECEIVE_BYTES = 128 * 1024;
-
-/**
- * What one read brings stays in memory if its connection has to wait. So the more connections a
- * port has, the less is read from a new one at a time: its even share of this, but at least a page.
- */
-const CROWD_BYTES = 8 * 2 ** 20;
-const MIN_RECEIVE_BYTES = 4096;
+const PAGE_BYTES = 4096;
 
 /** libuv's handle of a connection. */
 interface Handle {
-  readonly useUserBuffer?: unknown;
+  useUserBuffer?(buffer: Buffer): void;
   setNoDelay?(enable: boolean): void;
 }
 
@@ -76,7 +67,7 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, onData: O
       }
 
       openCount++;
-      const receiveBytes = Math.max(MIN_RECEIVE_BYTES, Math.floor(CROWD_BYTES / openCount));
+      const receiveBytes = shareOfCrowd(openCount, PAGE_BYTES);
       const reading = { buffer: buffer.subarray(0, receiveBytes), callback };
 
       handle.setNoDelay(true);
@@ -88,12 +79,35 @@ export function sharedBufferServer(accepted: (socket: Socket) => void, onData: O
   return server;
 }
 
+/**
+ * Has a TLS socket decrypt into the shared buffer from now on. What it has received so far is
+ * passed on first. Node accepts `onread` only when it makes a socket, but a peer's data must wait
+ * until its certificate is checked. So the socket gets the fields in which a new one keeps that
+ * option. If Node's internals are not as expected, the socket is read as usual.
+ */
+export function decryptIntoSharedBuffer(socket: Socket, onData: OnData): void {
+  socket.on("data", (chunk: Buffer) => onData(socket, chunk));
+  while (socket.readableLength > 0 && socket.read() !== null);
+
+  const reading = onread(onData);
+  const example = new Socket({ onread: reading });
+  const fields = Object.getOwnPropertySymbols(example)
+    .map((key) => [key, Reflect.get(example, key)] as const)
+    .filter(([, value]) => value === reading.buffer || value === reading.callback);
+
+  const handle = (socket as unknown as { _handle: Handle | null })._handle;
+  if (fields.length !== 2 || typeof handle?.useUserBuffer !== "function") return;
+
+  Object.assign(socket, Object.fromEntries(fields));
+  handle.useUserBuffer(reading.buffer);
+}
+
 /** The option `onread` of a socket, which makes it receive into the shared buffer. */
 function onread(onData: OnData): {
   readonly buffer: Buffer;
   callback(this: Socket, bytes: number, memory: Uint8Array): boolean;
 } {
-  sharedBuffer ??= Buffer.allocUnsafeSlow(RECEIVE_BYTES);
+  sharedBuffer ??= Buffer.allocUnsafeSlow(MAX_SHARE_BYTES);
   return {
     buffer: sharedBuffer,
     // Node calls it as a method of the socket.

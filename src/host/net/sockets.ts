@@ -17,11 +17,12 @@ import type {
 } from "../../common/io/inputs-and-effects.ts";
 import { type Slab, slabPool } from "../../common/io/slab.ts";
 import { setLongTimeout } from "../long-timeout.ts";
+import { shareOfCrowd } from "./crowd-share.ts";
 import { type BudgetedPort, descriptorBudget } from "./descriptor-budget.ts";
 import type { LateHeartbeats } from "./late-heartbeats.ts";
 import { Listener } from "./listener.ts";
 import { lookUpServer } from "./name-cache.ts";
-import { RecordWriter } from "./tls-records.ts";
+import { RECORD_BYTES, RecordWriter } from "./tls-records.ts";
 import {
   HANDSHAKE_BEGUN,
   type OnAccepted,
@@ -331,19 +332,17 @@ export class Sockets {
   /**
    * @param slab the pooled block of memory that contains `bytes`, or null. It is released for reuse
    * once the socket no longer needs the bytes.
-   * @param hasMore whether the next call writes to this socket too. Without TLS, such parts share
-   * one system call, so that a long value does not wake its reader three times.
+   * @param hasMore whether the next call writes to this socket too. Such parts share one system
+   * call, so that a long value does not wake its reader three times.
    */
   write(id: SocketId, bytes: Buffer, slab: Slab | null, { hasMore } = NOTHING_MORE): void {
     const socket = this.#sockets.get(id) as HostSocket | undefined;
     if (socket === undefined) {
       slab?.release();
-    } else if (socket.records !== null) {
-      socket.records.write(bytes, slab);
     } else if (socket.isForElection && slab === null) {
       this.#writeElectionMessage(socket, bytes);
-    } else if (socket.copiesOnWrite) {
-      // A TLS socket is corked until its peer's certificate is checked, and must stay so.
+    } else if (socket.copiesOnWrite && socket.records === null) {
+      // A TLS socket to another server is corked until its peer's certificate is checked, and must stay so.
       writeBytes(socket, bytes, slab);
     } else {
       if (hasMore && socket.writableCorked === 0) socket.cork();
@@ -502,6 +501,9 @@ export class Sockets {
     this.#deliver({ type: "SOCKET_ACCEPTED", socket: id, port, remote, tls });
   }
 
+  /** What TLS has encrypted stays in memory if its client does not read. */
+  readonly #portionBytes = (): number => shareOfCrowd(this.#sockets.size, RECORD_BYTES);
+
   /** Makes a connection known under its number, until it closes. */
   #adopt(id: SocketId, socket: Duplex, carrier: Socket, port: ListenPort): void {
     const hostSocket = socket as HostSocket;
@@ -513,7 +515,9 @@ export class Sockets {
     hostSocket.isForClient = isForClients(port);
     hostSocket.copiesOnWrite = "encrypted" in socket;
     hostSocket.records =
-      hostSocket.copiesOnWrite && isForClients(port) ? new RecordWriter(socket) : null;
+      hostSocket.copiesOnWrite && isForClients(port)
+        ? new RecordWriter(socket, this.#portionBytes)
+        : null;
 
     this.#sockets.set(id, socket);
     socket.allowHalfOpen = true;
@@ -530,7 +534,8 @@ function writeBytes(socket: HostSocket, bytes: Buffer, slab: Slab | null): void 
 
     // The kernel usually accepts the data at once, and a callback for each write would make all
     // writes slower.
-    if (socket.writableLength === 0 || socket.copiesOnWrite) {
+    const isEncrypted = socket.copiesOnWrite && socket.records?.hasPortionsLeft !== true;
+    if (socket.writableLength === 0 || isEncrypted) {
       slab.release();
     } else {
       socket.write(NOTHING, slab.release);

@@ -13,7 +13,11 @@ import { TimeSlice } from "../../common/time-slice.ts";
 import type { TlsSettings } from "../../server/config/settings.ts";
 import { environment } from "../environment.ts";
 import { lookUpServer } from "../net/name-cache.ts";
-import { type OnData, sharedBufferServer } from "../net/shared-receive-buffer.ts";
+import {
+  decryptIntoSharedBuffer,
+  type OnData,
+  sharedBufferServer,
+} from "../net/shared-receive-buffer.ts";
 import {
   ACCEPT_SLICE_MS,
   closeOnError,
@@ -219,7 +223,7 @@ export class TlsTransport implements Transport {
 
       socket.uncork();
       ready();
-      socket.on("data", (chunk: Buffer) => onData(socket, chunk));
+      decryptIntoSharedBuffer(socket, onData);
     });
 
     return socket;
@@ -394,7 +398,7 @@ class Handshakes {
     }
 
     this.#accepted(socket, verdict);
-    socket.on("data", (chunk: Buffer) => this.#onData(socket, chunk));
+    decryptIntoSharedBuffer(socket, this.#onData);
   }
 
   #judgeCertificate(socket: TLSSocket): Verdict {
