@@ -72,7 +72,9 @@ export class JuteWriter {
   /** 32 bits, signed or unsigned. */
   int(value: number): void {
     this.#reserve(4);
-    this.#view.setInt32(this.#at, value);
+
+    // After one unsigned value without the `| 0`, V8 would no longer inline this call.
+    this.#view.setInt32(this.#at, value | 0);
     this.#at += 4;
   }
 
