@@ -15,7 +15,7 @@ export interface Budget {
   readonly relinks?: number;
   readonly restarts?: number;
 
-  /** Trees that a follower gets in one piece, from its leader or from its disk, without their txns. */
+  /** Trees that a follower loads from its leader or from its disk, without seeing their txns. */
   readonly snapshots?: number;
 
   readonly preVotes?: number;

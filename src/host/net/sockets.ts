@@ -342,7 +342,7 @@ export class Sockets {
     } else if (socket.isForElection && slab === null) {
       this.#writeElectionMessage(socket, bytes);
     } else if (socket.copiesOnWrite && socket.records === null) {
-      // A TLS socket to another server is corked until its peer's certificate is checked, and must stay so.
+      // A TLS socket to a server is corked until its certificate is checked, and must stay so.
       writeBytes(socket, bytes, slab);
     } else {
       if (hasMore && socket.writableCorked === 0) socket.cork();

@@ -18,7 +18,7 @@ const MIN_ENTRIES_BETWEEN_PRUNES = threshold("newest sockets", 1000, 1);
 export class WriteFence<C extends SessionConnection> {
   readonly #clients: Clients<C>;
 
-  /** The zxid up to which the tree was loaded. Any txn up to it may have been any session's move. */
+  /** The zxid of the last loaded tree. Any txn up to it may have been any session's move. */
   private loadedZxid = ZERO_ZXID;
 
   /** For each open session, the zxid of the last move that was applied since then. */
