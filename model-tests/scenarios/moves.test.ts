@@ -191,6 +191,21 @@ test.for(["its disk", "a snapshot"])(
   },
 );
 
+test("a standalone server has no moves, and takes such a write after its restart", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 1, config: "preAllocSize=64" });
+  const server = ensemble.server(1);
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
+  const sessionId = sessionIn(await (await dial(ensemble, server))(greeting(0n)));
+
+  server.crash({ losesPower: false });
+  server.start();
+  await ensemble.until(() => ensemble.serving().length === 1, 10_000);
+
+  const [, reply] = await (await dial(ensemble, server))(greeting(sessionId), SET_OLD);
+  expect(headerOf(reply).err).toBe(ErrorCode.OK);
+});
+
 test.for([
   [
     "servers ignore moves",

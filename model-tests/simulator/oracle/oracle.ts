@@ -292,7 +292,7 @@ export class Oracle implements Facts {
     if (this.config.reconfigEnabled) this.#watchElections(server);
     before(server.replica, "receive", () => this.#wrongTrees.delete(id));
     before(server.service.sessions.fence, "treeReplaced", () => {
-      watched.loadedZxid = server.database.lastProcessedZxid;
+      if (!this.config.standalone) watched.loadedZxid = server.database.lastProcessedZxid;
     });
     before(server.service, "committed", (txn) => {
       // While a fuzzy snapshot is being completed, the tree need not match any zxid.

@@ -539,7 +539,10 @@ export class EnsembleMember {
       nowMs: () => environment.monotonicMs(),
       treeReplaced: () => {
         this.#reconfiguration.treeReplaced();
-        this.#options.service.sessions.fence.treeReplaced(replica.lastProcessed);
+
+        // A standalone server records no moves, so its tree can hide none.
+        const { config, service } = this.#options;
+        if (!config.standalone) service.sessions.fence.treeReplaced(replica.lastProcessed);
       },
       exit: (code, reason) => {
         logger({ level: "error", message: `the server stops: ${reason}` });
