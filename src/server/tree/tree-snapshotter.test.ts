@@ -51,6 +51,9 @@ test("the snapshot of a new database contains sessions, ACLs, a lineage, four no
 });
 
 test("a snapshot reuses a few blocks of memory, and its last slice outlasts `recycle`", () => {
+  // Other test files share the pool, and may have filled it with slabs of other sizes.
+  slabPool.clear();
+
   const { poison } = slabPool;
   slabPool.poison = 0xff;
   onTestFinished(() => void Object.assign(slabPool, { poison }));
