@@ -376,6 +376,49 @@ describe("the end of a session", () => {
   });
 });
 
+describe("large requests", () => {
+  const LARGE = Buffer.alloc(100_000);
+
+  test("are sent before the turn ends, behind the earlier ones", () => {
+    const runtime = connected();
+    const { writes } = runtime.socket;
+    void runtime.zk.exists("/a");
+    void runtime.zk.setData("/b", LARGE);
+    void runtime.zk.exists("/c");
+
+    expect(runtime.socket.writes).toBe(writes + 1);
+    expect(runtime.sent().map(({ record }) => record.ustring())).toEqual(["/a", "/b", "/c"]);
+  });
+
+  test("wait for the handshake", () => {
+    const runtime = new ScriptedClientRuntime("a:1");
+    void runtime.zk.setData("/a", LARGE);
+    runtime.serve();
+    expect(runtime.sent().map(({ op }) => op)).toEqual([OpCode.setData]);
+  });
+
+  test("do not send a call that is aborted later in the same turn", async () => {
+    const runtime = connected();
+    const stop = new AbortController();
+    const aborted = runtime.zk.with({ signal: stop.signal }).setData("/aborted", LARGE);
+    void runtime.zk.setData("/other", LARGE);
+    stop.abort();
+
+    await expect(aborted).rejects.toThrow();
+    expect(runtime.sent().map(({ record }) => record.ustring())).toEqual(["/other"]);
+  });
+
+  test("of an observer do not overtake the credentials", () => {
+    const stateChanged = (phase: string) => {
+      if (phase === "connected") void runtime.zk.setData("/a", LARGE);
+    };
+    const runtime = new ScriptedClientRuntime("a:1", { observer: { stateChanged } });
+    void runtime.zk.addAuth("digest", "user:secret");
+    runtime.serve();
+    expect(runtime.sent().map(({ op }) => op)).toEqual([OpCode.auth, OpCode.setData]);
+  });
+});
+
 describe("credentials", () => {
   test("are sent before all other requests on each connection", async () => {
     const runtime = new ScriptedClientRuntime("a:1,b:2");
