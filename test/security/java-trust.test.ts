@@ -286,6 +286,25 @@ test.for([
   },
 );
 
+test.for([
+  [4, "a CA in its chain has the extension 1.2.3.4"],
+  [3, TRUSTED],
+] as const)(
+  "a faulty root above a trusted CA with a namesake, and %i certificates presented: %s",
+  async ([presented, verdict]) => {
+    const chain = buildChain({
+      ...CORRECT,
+      intermediates: 2,
+      trustedDepth: 2,
+      hasKeyIds: false,
+      namesake: "first",
+      presented,
+      oddities: [[3, "has an unknown critical extension"]],
+    });
+    expect(await ourVerdict(chain, "client")).toContain(verdict);
+  },
+);
+
 test("a CA cannot evade its name constraints with a wildcard, although Java lets it", async () => {
   const chosen = underIssuer("permits only other names", "has only a wildcard as its common name");
   expect(await ourVerdict(buildChain(chosen), "client")).toContain("has name constraints");

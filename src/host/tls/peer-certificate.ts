@@ -101,7 +101,12 @@ function secondAttempt(
   peer: TlsRole,
 ): string | null {
   const refusal = pathRefusal(chain, trusted, peer, inWords(error));
-  return refusal ?? (MAY_BE_OVERRULED.includes(error) ? null : inWords(error));
+  if (refusal !== null || MAY_BE_OVERRULED.includes(error)) return refusal;
+
+  // OpenSSL does not stop at an authority that a stand-in hides, so the fault may lie above it.
+  // Node has no name for the error about an unknown critical extension.
+  const above = error === "UNSPECIFIED" ? stricterRefusal(chain.map(({ raw }) => raw)) : null;
+  return above ?? inWords(error);
 }
 
 function signedPathRefusal(path: readonly Buffer[] | null): string | null {
