@@ -19,6 +19,9 @@ export interface IssueOptions {
 
   /** How long the certificate is valid; with 0 it has already expired. Default 30. */
   readonly days?: number;
+
+  /** Leaves out the key identifiers. Otherwise the version of OpenSSL decides which it adds. */
+  readonly withoutKeyIds?: boolean;
 }
 
 /** A certificate authority. */
@@ -56,11 +59,13 @@ export class Authority {
   }
 
   /** Creates NAME.crt, NAME.key and NAME.pem (both together); returns the path of the last. */
-  issue(name: string, subject: string, { hosts, purpose, days = 30 }: IssueOptions = {}): string {
+  issue(name: string, subject: string, given: IssueOptions = {}): string {
+    const { hosts, purpose, days = 30, withoutKeyIds = false } = given;
     this.#run("req", ...NEW_KEY, "-keyout", `${name}.key`, "-out", `${name}.csr`, "-subj", subject);
     const names = hosts === undefined ? "" : `subjectAltName=${hosts}\n`;
     const usage = purpose === undefined ? "" : `extendedKeyUsage=${purpose}\n`;
-    writeFileSync(this.#file(`${name}.ext`), names + usage);
+    const keyIds = withoutKeyIds ? "subjectKeyIdentifier=none\nauthorityKeyIdentifier=none\n" : "";
+    writeFileSync(this.#file(`${name}.ext`), names + usage + keyIds);
 
     const signer = ["-CA", `${this.name}.pem`, "-CAkey", `${this.name}.key`, "-CAcreateserial"];
     const options = [

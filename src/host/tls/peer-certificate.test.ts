@@ -73,9 +73,13 @@ test.skipIf(!openssl)(
       return answer;
     };
 
-    expect(await answerTo(authority.issue("client", "/CN=home"))).toBe("welcome");
-    expect(await answerTo(authority.issue("expired", "/CN=home", { days: 0 }))).toBe("");
-    expect(await answerTo(new Authority(other, "home").issue("unknown", "/CN=home"))).toBe("");
+    // Without key identifiers, OpenSSL takes such a certificate for a self-signed one.
+    const namesake = (issuer: Authority, name: string, days = 30) =>
+      issuer.issue(name, "/CN=home", { days, withoutKeyIds: true });
+
+    expect(await answerTo(namesake(authority, "client"))).toBe("welcome");
+    expect(await answerTo(namesake(authority, "expired", 0))).toBe("");
+    expect(await answerTo(namesake(new Authority(other, "home"), "unknown"))).toBe("");
 
     const refusals = told.flatMap(
       (message) => message.split('its certificate for "home" was rejected: ')[1] ?? [],
@@ -86,7 +90,7 @@ test.skipIf(!openssl)(
 
     vi.setSystemTime(Date.now() - 86_400_000);
     onTestFinished(() => void vi.useRealTimers());
-    expect(await answerTo(authority.issue("early", "/CN=home"))).toBe("");
+    expect(await answerTo(namesake(authority, "early"))).toBe("");
     expect(told.at(-1)).toContain("CERT_NOT_YET_VALID");
   },
 );
