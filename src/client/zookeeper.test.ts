@@ -20,7 +20,7 @@ import type { WatchedEvent } from "./watches.ts";
 const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 describe("requests and replies", () => {
-  test("small requests of a turn are sent with one write", () => {
+  test("all requests of a turn are sent with one write", () => {
     const runtime = connected();
     for (let i = 0; i < 500; i++) void runtime.zk.exists(`/${i}`);
     expect(runtime.sent()).toHaveLength(500);

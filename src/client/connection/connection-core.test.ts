@@ -376,39 +376,28 @@ describe("the end of a session", () => {
   });
 });
 
-describe("large requests", () => {
+describe("a large request of an observer", () => {
   const LARGE = Buffer.alloc(100_000);
 
-  test("are sent before the turn ends, behind the earlier ones", () => {
-    const runtime = connected();
-    const { writes } = runtime.socket;
-    void runtime.zk.exists("/a");
-    void runtime.zk.setData("/b", LARGE);
-    void runtime.zk.exists("/c");
-
-    expect(runtime.socket.writes).toBe(writes + 1);
-    expect(runtime.sent().map(({ record }) => record.ustring())).toEqual(["/a", "/b", "/c"]);
-  });
-
-  test("wait for the handshake", () => {
-    const runtime = new ScriptedClientRuntime("a:1");
-    void runtime.zk.setData("/a", LARGE);
+  test("does not overtake the requests that are being sent", () => {
+    const replied = ({ path }: { path: string | null }) => {
+      if (path === "/aborted") void runtime.zk.setData("/second", LARGE);
+    };
+    const runtime = new ScriptedClientRuntime("a:1", { observer: { replied } });
     runtime.serve();
-    expect(runtime.sent().map(({ op }) => op)).toEqual([OpCode.setData]);
-  });
 
-  test("do not send a call that is aborted later in the same turn", async () => {
-    const runtime = connected();
     const stop = new AbortController();
-    const aborted = runtime.zk.with({ signal: stop.signal }).setData("/aborted", LARGE);
-    void runtime.zk.setData("/other", LARGE);
+    void runtime.zk.setData("/first", "");
+    void runtime.zk
+      .with({ signal: stop.signal })
+      .exists("/aborted")
+      .catch(() => {});
     stop.abort();
-
-    await expect(aborted).rejects.toThrow();
-    expect(runtime.sent().map(({ record }) => record.ustring())).toEqual(["/other"]);
+    runtime.endTurn();
+    expect(runtime.sent().map(({ record }) => record.ustring())).toEqual(["/first", "/second"]);
   });
 
-  test("of an observer do not overtake the credentials", () => {
+  test("does not overtake the credentials", () => {
     const stateChanged = (phase: string) => {
       if (phase === "connected") void runtime.zk.setData("/a", LARGE);
     };

@@ -291,11 +291,6 @@ export class ConnectionCore {
   seal(request: Request): void {
     this.stream.seal(request, this.limit);
     this.#flushLater();
-
-    // The server can begin with these requests while the application makes more. An observer may
-    // make one during a step of the chart, and that must not overtake the credentials.
-    const mayLeaveEarly = this.stream.hasFullBatch && this.isServing && !this.#runner.isStepping;
-    if (mayLeaveEarly) this.#flush();
   }
 
   /** Sends credentials on this and every later connection. `request` gets the first reply. */

@@ -322,14 +322,6 @@ export class RequestStream {
   }
 
   /**
-   * Whether enough bytes wait to be worth a write before the turn ends. Not if a request has a
-   * limit: a call that is aborted in its own turn is never sent.
-   */
-  get hasFullBatch(): boolean {
-    return this.#writer.offset >= SLAB_BYTES && this.#limitedInBatch.length === 0;
-  }
-
-  /**
    * Returns the bytes to send now. Requests that the send window holds back count as sent, just
    * like bytes in a socket's buffer.
    */

@@ -215,11 +215,6 @@ export class ChartRunner<M extends AnyStateMachine, TEffect = EffectOf<M>, Funct
     return innermost?.description ?? "";
   }
 
-  /** Whether a step is under way. The state is then ahead of the effects that are still to come. */
-  get isStepping(): boolean {
-    return this.#isStepping;
-  }
-
   /** Whether the chart has reached its final state and ignores further events. */
   get done(): boolean {
     return this.#snapshot !== undefined && this.#snapshot.status !== "active";
