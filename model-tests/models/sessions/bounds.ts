@@ -42,6 +42,9 @@ export interface SessionBounds {
   readonly session: "owner" | "reader" | "local";
   readonly at: number;
 
+  /** Whether the session's createSession is still on its way to the followers at the start. */
+  readonly followersAreBehind?: boolean;
+
   readonly budget: Budget;
   readonly writeKinds?: readonly WriteKind[];
 

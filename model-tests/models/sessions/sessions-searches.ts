@@ -128,6 +128,17 @@ const SEARCHES: readonly SessionSearch[] = [
     goals: ["a local session is upgraded"],
   },
   {
+    name: "move before the session is known",
+    servers: 2,
+    session: "reader",
+    at: 2,
+    followersAreBehind: true,
+    lastsMs: 0,
+    askedMs: 2 * TIMEOUT_MS,
+    budget: { moves: 1, elections: 1 },
+    goals: [],
+  },
+  {
     ...THREE_SERVERS,
     name: "floor",
     budget: { preVotes: 2, elections: 1 },
@@ -184,6 +195,7 @@ function boundsText(search: SessionSearch): string {
   const parts = Object.entries(budget).map(([kind, count]) => `${kind} ≤ ${count}`);
   const where = servers === 1 ? "a standalone server" : `s${at} of ${servers} servers`;
   if (movesTo !== undefined) parts.push(`moves only to s${movesTo}`);
+  if (search.followersAreBehind) parts.push("followers lack the session at first");
   if (search.writesEarly) parts.push("writes behind a ConnectRequest");
   if (search.abandonsWrite) parts.push("a write with each abandoned ConnectRequest");
   if (search.hasLateTimers) parts.push("no timers at s1");

@@ -46,11 +46,12 @@ export class World {
 
     const home = this.servers[bounds.at - 1]!;
     const connection = this.connect(TIMEOUT_MS);
+    const delays = bounds.followersAreBehind ? "only the leader's messages are delayed" : undefined;
     home.gate.create(connection, SESSION);
-    this.settle();
+    this.settle(delays);
 
     if (bounds.session === "owner") home.write(connection, "lock");
-    this.settle();
+    this.settle(delays);
   }
 
   connect(timeoutMs: number): ModelConnection {
