@@ -178,8 +178,8 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
     input: { self, quorum: { voters } },
     alphabet: electionAlphabet(variant),
     memory: (snapshot) => {
-      const { ballots, unreachable } = snapshot.context as ElectionContext;
-      return `${Object.keys(ballots)} ${unreachable.length}`;
+      const { ballots, unreachable, hasSeenHistory } = snapshot.context as ElectionContext;
+      return `${Object.keys(ballots)} ${unreachable.length} ${hasSeenHistory}`;
     },
     // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
     // opened the connection.

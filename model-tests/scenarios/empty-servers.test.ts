@@ -140,20 +140,102 @@ test("one of two servers can be replaced, because the other has all writes", asy
   expect(ensemble.complaints()).toEqual([]);
 });
 
-test.for(SEEDS)("three servers grow to seven, which need the new ones (seed %i)", async (seed) => {
-  const ensemble = new ScenarioEnsemble({ seed, servers: 7, listed: 3, config: "preAllocSize=64" });
+/** An ensemble whose first `from` servers have /node. The others are empty, and have never run. */
+async function beforeGrowth(seed: number, from: number, to: number) {
+  const config = "preAllocSize=64";
+  const ensemble = new ScenarioEnsemble({ seed, servers: to, listed: from, config });
   ensemble.start();
-  await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+  await ensemble.until(() => ensemble.serving().length === from, 10_000);
   await write(ensemble, "/node");
   await ensemble.run(1000);
-  stop(...ensemble.servers.slice(0, 3));
 
-  // Four new servers alone would be a quorum, so the old ones start first.
-  const ids = ensemble.servers.map(({ id }) => id);
-  for (const server of ensemble.servers) {
-    ensemble.relist(server.id, ids);
-    server.start();
-    await ensemble.run(ensemble.random.pick([0, 500]));
-  }
+  const ids = ensemble.servers.map((_, index) => index + 1);
+  for (const id of ids) ensemble.relist(id, ids);
+  return { ensemble, old: ensemble.servers.slice(0, from), added: ensemble.servers.slice(from) };
+}
+
+/** With the last seed, three servers that grow to seven wait in discovery for the added ones. */
+const GROWTHS = [...SEEDS, 402_872].flatMap((seed) => [
+  { seed, from: 1, to: 3 },
+  { seed, from: 3, to: 7 },
+]);
+
+test.for(GROWTHS)(
+  "$from servers grow to $to, which need the new ones (seed $seed)",
+  async ({ seed, from, to }) => {
+    const { ensemble, old } = await beforeGrowth(seed, from, to);
+    stop(...old);
+
+    // The added servers alone are a quorum, so the old ones start first.
+    for (const server of ensemble.servers) {
+      server.start();
+      await ensemble.run(ensemble.random.pick([0, 500]));
+    }
+    await expectAllToServe(ensemble, "/node");
+  },
+);
+
+test.for(GROWTHS)(
+  "$from servers wait for long, and then grow to $to at once (seed $seed)",
+  async ({ seed, from, to }) => {
+    const { ensemble, old, added } = await beforeGrowth(seed, from, to);
+    stop(...old);
+    for (const server of old) server.start();
+
+    // By then, the old servers repeat their votes only rarely.
+    await ensemble.run(10_000 + ensemble.random.next() * 2000);
+    for (const server of added) server.start();
+    await expectAllToServe(ensemble, "/node");
+  },
+);
+
+test.for([1, 3])("added servers wait for %i old ones that they have heard of", async (from) => {
+  const { ensemble, old, added } = await beforeGrowth(1, from, 2 * from + 1);
+  stop(...old);
+  old[0]!.start();
+
+  // The old server stops before any of the added ones has its data.
+  for (const server of added) server.start();
+  await ensemble.until(
+    () => added.every(({ server }) => server!.member.election!.awaitsServerWithData),
+    1000,
+  );
+  stop(old[0]!);
+
+  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+  expect(added[0]!.server!.view.troubles().join()).toContain("Start the members that have data");
+
+  for (const server of old) server.start();
+  await expectAllToServe(ensemble, "/node");
+  expect(added[0]!.server!.view.troubles()).toEqual([]);
+});
+
+test("added servers remember an old one that they have met while their disks were slow", async () => {
+  const { ensemble, old, added } = await beforeGrowth(1, 1, 3);
+  stop(...old);
+  for (const server of ensemble.servers) server.start();
+  for (const server of added) server.isDiskStalled = true;
+  await ensemble.run(3000);
+
+  stop(...old);
+  for (const server of added) server.isDiskStalled = false;
+  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+
+  old[0]!.start();
+  await expectAllToServe(ensemble, "/node");
+});
+
+test("added servers elect nobody after their running ensemble has stopped", async () => {
+  // The first leader of an ensemble was empty when it was elected, and its votes still say so.
+  const { ensemble, old, added } = await beforeGrowth(1, 3, 7);
+  for (const server of added) server.start();
+  await ensemble.until(
+    () => added.every(({ server }) => server!.member.election!.chart.context.hasSeenHistory),
+    1000,
+  );
+  stop(...old);
+  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+
+  for (const server of old) server.start();
   await expectAllToServe(ensemble, "/node");
 });

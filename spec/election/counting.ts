@@ -16,6 +16,7 @@ import {
   type PeerState,
   type ServerId,
   type Vote,
+  ZERO_ZXID,
   type Zxid,
 } from "../vocabulary.ts";
 import { type Ballot, beats, sameSettledVote, sameVote } from "./vote-order.ts";
@@ -61,6 +62,9 @@ export interface ElectionContext extends ElectionInput {
    */
   readonly needsFinalizeWait: boolean;
 
+  /** Whether a member has shown that the ensemble has a history. This lasts until a restart. */
+  readonly hasSeenHistory: boolean;
+
   /** The voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
 
@@ -82,6 +86,8 @@ export type ElectionEvent =
     }
   /** Votes have not decided the election, and heartbeats show who can lead (spec/suspicion). */
   | { readonly type: "APPOINTED"; readonly vote: Vote }
+  /** The notification of a member has shown that the ensemble has a history (`showsHistory`). */
+  | { readonly type: "HISTORY_SEEN" }
   /** The connection to the election port of `peer` has opened, or has failed. */
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
   | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
@@ -147,6 +153,30 @@ export function hasLostHistory({ quorum, self, initialVote }: ElectionContext): 
   return isVoter(quorum, self) && initialVote.zxid === NO_ZXID;
 }
 
+// --- Empty candidates
+
+/** Whether the candidate has no txn, and has never had a leader's history. */
+export function isEmptyCandidate({ zxid, peerEpoch }: Vote): boolean {
+  return zxid === ZERO_ZXID && peerEpoch === 0;
+}
+
+/**
+ * Whether the vote names a candidate that has served. An epoch alone shows that only if the sender
+ * has a decided id, because a first leader stores its epoch before it has a quorum.
+ */
+export function showsHistory(vote: Vote, ensembleId: string | null): boolean {
+  const hasOnlyEpoch = vote.zxid === ZERO_ZXID && vote.peerEpoch > 0;
+  return vote.zxid > ZERO_ZXID || (hasOnlyEpoch && ensembleId !== null);
+}
+
+/**
+ * Whether this server may decide for the candidate. Servers that were added to zoo.cfg can be a
+ * quorum by themselves. If they elected one of their own, there would be a second, empty ensemble.
+ */
+export function mayElect({ hasSeenHistory }: ElectionContext, vote: Vote): boolean {
+  return !hasSeenHistory || !isEmptyCandidate(vote);
+}
+
 // --- Votes of looking servers
 
 /** Whether the vote is better than this server's current one, whatever their rounds. */
@@ -193,9 +223,12 @@ function quorumAgrees(
   });
 }
 
-/** Whether a quorum votes as this server does. */
+/** Whether a quorum votes as this server does, for a candidate that it may elect. */
 export function candidateHasQuorum(context: ElectionContext): boolean {
-  return quorumAgrees(context.quorum, context.ballots, (vote) => sameVote(vote, context.proposal));
+  const { quorum, ballots, proposal } = context;
+  if (!mayElect(context, proposal)) return false;
+
+  return quorumAgrees(quorum, ballots, (vote) => sameVote(vote, proposal));
 }
 
 /**

@@ -9,9 +9,10 @@
  * in *rounds*, so that delayed votes of an earlier one are not counted. A server that has decided
  * is *settled*. One that starts late learns the leader from a quorum of settled servers.
  *
- * Difference from Apache ZooKeeper: if every voter has either voted for the candidate or is known
+ * Differences from Apache ZooKeeper: if every voter has either voted for the candidate or is known
  * to be unreachable, the server decides without the finalize wait
- * (docs/differences/replication.md).
+ * (docs/differences/replication.md). And a server that has seen a history elects no empty server
+ * (docs/differences/membership.md).
  *
  * Sources: FastLeaderElection (lookForLeader, WorkerReceiver); Medeiros, "ZooKeeper's atomic
  * broadcast protocol". Diagram: docs/charts/election.svg.
@@ -44,6 +45,7 @@ import {
   isEligibleVote,
   isValidVote,
   leadsByItsOwnConfiguration,
+  mayElect,
   type Notification,
   namesUnexpectedCandidate,
   opposesLeader,
@@ -191,6 +193,10 @@ export const electionMachine = setup({
       isSameRoundVote(context, event) && candidateHasQuorum(afterVote(context, event)),
     voteOfThisRound: ({ context, event }) => isSameRoundVote(context, event),
 
+    // Settled servers
+    senderFollowsEmptyServer: ({ context, event }) =>
+      isNotification(event, "FOLLOWING", "LEADING") && !mayElect(context, event.vote),
+
     // Settled servers with another configuration
     otherConfigurationHasLeader: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
@@ -221,6 +227,9 @@ export const electionMachine = setup({
     quorumLost: ({ context }) => !candidateHasQuorum(context),
     noBetterVoteExpected: ({ context }) => expectsNoBetterVote(context),
 
+    mayElectAppointee: ({ context, event }) =>
+      event.type === "APPOINTED" && mayElect(context, event.vote),
+
     // Notifications after this server has decided
     senderIsLooking: ({ event }) => isNotification(event, "LOOKING"),
     opposesLeader: ({ context, event }) =>
@@ -245,12 +254,17 @@ export const electionMachine = setup({
     outOfElection: {},
     opposingVotes: {},
     needsFinalizeWait: false,
+    hasSeenHistory: false,
     unreachable: [],
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
   }),
   initial: "idle",
   on: {
     MEMBERSHIP_CHANGED: { actions: assign({ quorum: ({ event }) => event.quorum }) },
+    HISTORY_SEEN: {
+      description: "From now on, this server decides for no empty candidate.",
+      actions: assign({ hasSeenHistory: true }),
+    },
     CHANNEL_UP: {
       actions: assign({
         unreachable: ({ context, event }) => context.unreachable.filter((id) => id !== event.peer),
@@ -311,13 +325,17 @@ export const electionMachine = setup({
           reenter: true,
           description: "This server has given up its vote, so what it has counted is void.",
         },
-        APPOINTED: {
-          target: "settled",
-          description: "Votes have not decided the election, but heartbeats show who can lead.",
-          actions: assign({
-            proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
-          }),
-        },
+        APPOINTED: [
+          {
+            guard: "mayElectAppointee",
+            target: "settled",
+            description: "Votes have not decided the election, but heartbeats show who can lead.",
+            actions: assign({
+              proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
+            }),
+          },
+          { description: "That server is empty, and the ensemble has a history." },
+        ],
 
         // The first transition whose guard holds is taken. One that enters `collecting` has the
         // votes counted again there, and so begins a new finalize wait if there is a quorum.
@@ -391,9 +409,16 @@ export const electionMachine = setup({
             })),
           },
 
-          // --- 2. The sender is settled, and the membership is changing. Our own voters may never
+          // --- 2. The sender has elected an empty server, and this one has seen a history.
+
+          {
+            guard: "senderFollowsEmptyServer",
+            description: "Ignore it, so that this server does not help to start an empty ensemble.",
+          },
+
+          // --- 3. The sender is settled, and the membership is changing. Our own voters may never
           // agree on a leader, for example because they have been removed. So the leader is judged
-          // by the quorum of its configuration. These guards take precedence over those of group 3.
+          // by the quorum of its configuration. These guards take precedence over those of group 4.
 
           {
             guard: "otherConfigurationHasLeader",
@@ -430,7 +455,7 @@ export const electionMachine = setup({
             }),
           },
 
-          // --- 3. The sender is a settled voter, so this server comes late. It joins the leader
+          // --- 4. The sender is a settled voter, so this server comes late. It joins the leader
           // that a quorum has, even if its own vote is better.
 
           {
@@ -453,7 +478,7 @@ export const electionMachine = setup({
             }),
           },
 
-          // --- 4. The notification does not count.
+          // --- 5. The notification does not count.
 
           // A non-voter in a later round gets no answer: it would answer our older vote in turn,
           // and so on without end.
@@ -503,7 +528,9 @@ export const electionMachine = setup({
             {
               guard: "quorumLost",
               target: "collecting",
-              description: "One of these voters has changed its vote or has joined another leader.",
+              description:
+                "One of these voters has changed its vote or has joined another leader, " +
+                "or the candidate is empty and a history has been seen.",
             },
           ],
           after: { finalizeWait: decide },

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
+import { showsHistory } from "./counting.ts";
 import { type ElectionEffect, electionMachine } from "./election.machine.ts";
 import { beats } from "./vote-order.ts";
 
@@ -498,4 +499,25 @@ test.for([
     quorum: { voters: [1, 2, 3] as ServerId[] },
   });
   expect(one.chart.matches("settled")).toBe(joins);
+});
+
+test("a server that has seen a history accepts no appointment of an empty server", () => {
+  const one = election();
+  one.look();
+  one.chart.send({ type: "HISTORY_SEEN" });
+
+  one.chart.send({ type: "APPOINTED", vote: vote(3) });
+  expect(one.chart.matches("looking")).toBe(true);
+  one.chart.send({ type: "APPOINTED", vote: vote(2, 5) });
+  expect(one.asked().at(-1)).toMatchObject({ type: "election.decided", vote: { leader: 2 } });
+});
+
+test.for([
+  ["a txn", vote(2, 5), null, true],
+  ["an epoch of an ensemble with an id", vote(2, 0, 1, 1), "id", true],
+  ["an epoch that may never have had a quorum", vote(2, 0, 1, 1), null, false],
+  ["an empty server that knows an id", vote(2), "id", false],
+  ["a corrupt server", vote(2, -1, 1, 3), "id", false],
+] as const)("whether a vote shows a history: %s", ([, cast, ensembleId, expected]) => {
+  expect(showsHistory(cast, ensembleId)).toBe(expected);
 });

@@ -213,6 +213,15 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   },
 ];
 
+/** Like a step invariant, for a model that remembers which votes have reached each server. */
+export const NO_EMPTY_LEADER = {
+  id: "E3",
+  name: "NoEmptyLeader",
+  sentence: "An empty server that has received a vote with a txn decides for no empty server.",
+  happens: (decision: Decision | null, { hasHeardOfTxn }: { hasHeardOfTxn: boolean }): boolean =>
+    hasHeardOfTxn && decision !== null && decision.vote.zxid === 0 && decision.vote.peerEpoch === 0,
+} as const;
+
 /**
  * Liveness. From every state in which `applies` is true, a state in which `holds` is true must be
  * reachable without a further fault.

@@ -20,7 +20,11 @@ import type {
   WatchesView,
 } from "./admin/view.ts";
 import { Authentication } from "./auth/authentication.ts";
-import { ADVICE_FOR_EMPTY_SERVER, EMPTY_SERVER } from "./config/operator-advice.ts";
+import {
+  ADVICE_FOR_EMPTY_SERVER,
+  AWAITS_SERVER_WITH_DATA,
+  EMPTY_SERVER,
+} from "./config/operator-advice.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
@@ -181,6 +185,7 @@ function troublesOf({ storage, member, database }: Server): string[] {
   if (currentEpoch === NO_EPOCH && hasFoundEnsemble && storage.health.damage === null) {
     troubles.push(EMPTY_SERVER, ADVICE_FOR_EMPTY_SERVER);
   }
+  if (member.election?.awaitsServerWithData) troubles.push(AWAITS_SERVER_WITH_DATA);
   return troubles;
 }
 

@@ -55,6 +55,8 @@ export function electionAlphabet(
 
   return (snapshot) => {
     const context = snapshot.context as ElectionContext;
+    const mayBeEmpty = snapshot.matches("idle") && !context.hasSeenHistory;
+    const emptyVotes = context.hasSeenHistory ? others.slice(0, 1).map(empty) : [];
 
     return listedIn(snapshot).flatMap((type): EventObject[] => {
       switch (type) {
@@ -72,9 +74,16 @@ export function electionAlphabet(
         case "EPOCH_ESTABLISHED":
           return [{ type, epoch: 2 } as EventObject];
         case "APPOINTED":
-          return [{ type, vote: vote(others[0] ?? self, 6, 0) } as EventObject];
+          return [vote(others[0] ?? self, 6, 0), ...emptyVotes].map((one) => ({ type, vote: one }));
+        case "HISTORY_SEEN":
+          return mayBeEmpty ? [{ type }] : [];
         case "NOTIFICATION":
-          return notificationsFor(variant, context);
+          // Any other vote would first cause HISTORY_SEEN.
+          if (mayBeEmpty) return others.map((from) => notification(from, "LOOKING", empty(from)));
+          return [
+            ...notificationsFor(variant, context),
+            ...emptyVotes.map((one) => notification(one.leader, "LEADING", one)),
+          ];
         default:
           return [{ type }];
       }
@@ -84,6 +93,8 @@ export function electionAlphabet(
 
 const vote = (leader: number, zxid: number, electionEpoch: number): Vote =>
   ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
+
+const empty = (leader: number): Vote => ({ ...vote(leader, 0, 1), peerEpoch: 0 as Epoch });
 
 const notification = (from: number, state: PeerState, cast: Vote) =>
   ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
@@ -219,6 +230,9 @@ export class ElectionHarness extends RecordingHarness {
         return null;
       case "EPOCH_ESTABLISHED":
         this.#election.role.established(event.epoch);
+        return null;
+      case "HISTORY_SEEN":
+        this.#election.role.noteHistory(vote(this.#variant.self, 6, 0), null);
         return null;
       case "APPOINTED":
         this.#election.role.chart.send(event);

@@ -13,6 +13,7 @@ import {
   type ElectionServer,
   type ElectionView,
   EVERYONE_SETTLES,
+  NO_EMPTY_LEADER,
 } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Vote } from "../../../spec/vocabulary.ts";
@@ -91,6 +92,12 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     return state;
   };
 
+  const properties = electionProperties<ElectionState>({ goals, decisionOf });
+  const noEmptyLeader = neverStep<ElectionState>(title(NO_EMPTY_LEADER), (_, after, action) => {
+    const hasHeardOfTxn = system.hasHeardOfTxn(after.words, actionOf(action).server);
+    return NO_EMPTY_LEADER.happens(decisionOf(action), { hasHeardOfTxn });
+  });
+
   return {
     name,
     width: system.width,
@@ -98,7 +105,8 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     successors: (words, emit) => system.successors(words, emit),
     decode,
     properties: {
-      ...electionProperties<ElectionState>({ goals, decisionOf }),
+      ...properties,
+      neverStep: [...properties.neverStep, noEmptyLeader],
       reachable: liveness ? [settles(title(EVERYONE_SETTLES), bounds)] : [],
     },
     actionKinds: ACTIONS,
@@ -244,11 +252,13 @@ export function electionBoundsText(bounds: ElectionBounds): string {
   } = bounds;
 
   const combinations = histories.reduce((product, { length }) => product * length, 1);
+  const empty = histories.filter((choice) => choice.flat().every((part) => part === 0)).length;
   const text = [
     `${voters} voters`,
     observers > 0 ? `${observers} observer` : "",
     asleep > 0 ? `${asleep} of them never up` : "",
     combinations === 1 ? "1 history" : `${combinations} histories`,
+    empty > 0 ? `${empty} empty` : "",
     start === "apart" ? "starting in any order" : "",
     crashes > 0 ? `${crashes} crash` : "",
     breaks > 0 ? `${breaks} break` : "",

@@ -11,18 +11,20 @@ import type { ElectionBounds } from "./election-system.ts";
 /** The histories that one server may start with, each as [currentEpoch, lastZxid]. */
 type Choice = ElectionBounds["histories"][number];
 
-/** Epoch and zxid, each 0 or 1. */
+/** The epoch is 0 or 1, and the zxid 1 or 2. */
 const ANY: Choice = [
-  [0, 0],
   [0, 1],
-  [1, 0],
+  [0, 2],
   [1, 1],
+  [1, 2],
 ];
+
+const EMPTY: Choice = [[0, 0]];
 
 /**
  * Different logs: the largest vote does not have the largest zxid, since the epoch counts first.
  */
-export const MIXED: ElectionBounds["histories"] = [[[0, 0]], [[0, 1]], [[1, 0]]];
+export const MIXED: ElectionBounds["histories"] = [[[0, 1]], [[0, 2]], [[1, 1]]];
 
 /** Three voters with any histories and no faults. The other bounds are derived from these. */
 export const CALM: ElectionBounds = {
@@ -52,22 +54,25 @@ const OBSERVER: ElectionBounds = {
   ...CRASH,
   voters: 2,
   observers: 1,
-  histories: [ANY, ANY, [[1, 1]]],
+  histories: [ANY, ANY, [[1, 2]]],
 };
+
+/** Two empty servers have been added to one with a txn, and are a quorum by themselves. */
+const ADDED: ElectionBounds = { ...APART, histories: [[[0, 1]], EMPTY, EMPTY] };
 
 /** Only three of five servers are up, so all three must agree. */
 const THREE_OF_FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
   asleep: 2,
-  histories: [...MIXED, [[0, 0]], [[0, 0]]],
+  histories: [...MIXED, [[0, 1]], [[0, 1]]],
   timersOutlastMessages: true,
 };
 const CRASH_ANY_TIME: ElectionBounds = { ...ONE_ORDER, crashes: 1 };
 const FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
-  histories: [[[0, 0]], [[0, 1]], [[1, 0]], [[0, 0]], [[0, 1]]],
+  histories: [...MIXED, [[0, 1]], [[0, 2]]],
   timersOutlastMessages: true,
 };
 
@@ -95,6 +100,7 @@ export const ELECTION_SEARCHES: readonly Search[] = [
   search("new epoch", NEW_EPOCH, [quorum, withoutOne, again, late, laterEpoch]),
   search("apart, new epoch", APART_NEW_EPOCH, [quorum, withoutOne, again, late]),
   search("observer", OBSERVER, [quorum, again, late]),
+  search("added servers", ADDED, [quorum, withoutOne, again, late]),
   search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
   search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {
     length: "long",

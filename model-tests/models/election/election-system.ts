@@ -124,6 +124,8 @@ export class ElectionSystem {
   readonly #spent: number;
   /** One bit for each server that has completed discovery and synchronization. */
   readonly #established: number;
+  /** One bit for each empty server that has received a vote with a txn since its start. */
+  readonly #hasHeardOfTxn: number;
 
   readonly #scratch: Int32Array;
 
@@ -138,7 +140,8 @@ export class ElectionSystem {
     this.#disks = this.net.width;
     this.#spent = this.#disks + size;
     this.#established = this.#spent + 1;
-    this.width = this.#established + 1;
+    this.#hasHeardOfTxn = this.#established + 1;
+    this.width = this.#hasHeardOfTxn + 1;
     this.#scratch = new Int32Array(this.width);
   }
 
@@ -150,14 +153,19 @@ export class ElectionSystem {
     return words[this.#disks + i] as number;
   }
 
+  hasHeardOfTxn(words: Words, i: number): boolean {
+    return (((words[this.#hasHeardOfTxn] as number) >> i) & 1) === 1;
+  }
+
   initial(emit: (words: Words) => void): void {
     const { net } = this;
     const words = this.#scratch;
     const seen = new Set<string>();
 
     for (const histories of combinations(this.bounds.histories)) {
-      // Histories in the same order behave alike, unless new epochs change them.
-      const order = orderOf(histories);
+      // Histories in the same order behave alike, unless one is empty or new epochs change them.
+      const hasEmpty = histories.some(([epoch, zxid]) => epoch === 0 && zxid === 0);
+      const order = hasEmpty ? JSON.stringify(histories) : orderOf(histories);
       if (this.bounds.epochs === 0 && seen.has(order)) continue;
       seen.add(order);
 
@@ -280,6 +288,7 @@ export class ElectionSystem {
   readonly #crash = (words: Words, i: number): void => {
     this.#leave(words, i);
     words[this.#spent] = (words[this.#spent] as number) + A_CRASH;
+    words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) & ~(1 << i);
     this.net.crash(words, i);
   };
 
@@ -292,7 +301,13 @@ export class ElectionSystem {
 
   readonly #notice = (words: Words, i: number, j: number): void => this.net.notice(words, i, j);
 
-  readonly #deliver = (words: Words, i: number, j: number): void => this.net.deliver(words, i, j);
+  readonly #deliver = (words: Words, i: number, j: number): void => {
+    const { vote } = this.voters.messages.get(this.net.underWay(words, j, i))!;
+    if (vote.zxid > 0 && this.history(words, i) === historyWord(0, 0)) {
+      words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) | (1 << i);
+    }
+    this.net.deliver(words, i, j);
+  };
 
   /**
    * Discovery and synchronization, as far as votes depend on them: a new epoch, and the leader's
@@ -369,7 +384,7 @@ export class ElectionSystem {
 /**
  * The order of the servers' histories, with ties decided by server id. As long as there is no new
  * epoch, the other fields of a vote follow from the server it names, so histories in the same order
- * give the same graph (tested in election-model.test.ts).
+ * give the same graph, if none is empty (tested in election-model.test.ts).
  */
 export function orderOf(histories: readonly (readonly [number, number])[]): string {
   const words = histories.map(([epoch, zxid]) => historyWord(epoch, zxid));

@@ -5,7 +5,11 @@
  */
 
 import type { StateValueFrom } from "xstate";
-import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
+import {
+  type ElectionContext,
+  type ElectionEvent,
+  isEmptyCandidate,
+} from "../../../spec/election/counting.ts";
 import {
   electionMachine,
   MIN_NOTIFICATION_INTERVAL_MS,
@@ -69,7 +73,10 @@ export class Voters {
       snapshotKey: JSON.stringify,
       eventKey: JSON.stringify,
       step: (state, event) =>
-        this.#run(contextOf(state).self, state, ({ chart }) => chart.send(event as ElectionEvent)),
+        this.#run(contextOf(state).self, state, (role) => {
+          if (event.type === "NOTIFICATION") role.noteHistory(event.vote, null);
+          role.chart.send(event as ElectionEvent);
+        }),
     });
 
     // Id 0 of each pool means that nothing was sent or decided.
@@ -214,12 +221,16 @@ function receivedVotes(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[
 function withoutDeadMemory(state: ChartState): ChartState {
   const context = contextOf(state);
   const settled = phaseOf(state) !== "looking";
+  const { initialVote } = context;
+
+  // A settled server still reads in its initial vote whether it is empty.
+  const isEmpty = isEmptyCandidate(initialVote);
   const kept: ElectionContext = {
     ...context,
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
     unreachable: [...context.unreachable].sort(),
     // The round in `initialVote` is always overwritten before it is read.
-    initialVote: { ...(settled ? context.proposal : context.initialVote), electionEpoch: 0 },
+    initialVote: { ...(settled && !isEmpty ? context.proposal : initialVote), electionEpoch: 0 },
     ...(settled ? { ballots: {}, outOfElection: {} } : {}),
   };
   return { ...state, context: kept };

@@ -249,6 +249,10 @@ export const EMPTY_SERVER =
   "This server is empty, but its ensemble is not new. It may have lost writes that it had " +
   "acknowledged, so it has no vote until it has copied the data from a leader.";
 
+export const AWAITS_SERVER_WITH_DATA =
+  "This server is empty, and has heard from a member that has data, so it elects no empty " +
+  "server. Start the members that have data. If their data is to be given up, restart this server.";
+
 /** The command is for the other servers, whose paths this one does not know. */
 export const ADVICE_FOR_EMPTY_SERVER =
   "The other servers must elect that leader, so start those that are missing. Only if they will " +

@@ -316,7 +316,7 @@ export class ElectionPort implements RoleNotifications {
     }
   }
 
-  /** An empty server learns from the votes of others whether it is new, or has lost its disk. */
+  /** An empty server learns from votes whether its ensemble is new, and whether it is itself. */
   #reportEnsemble(from: ServerId, { vote, sender, pastVoters }: Notification): void {
     const { config, membership, ensembleFound } = this.#options;
     if (!membership.has(from)) return;
@@ -326,6 +326,7 @@ export class ElectionPort implements RoleNotifications {
       vote,
       voters: pastVoters ?? membership.quorum.voters,
     };
+    this.#options.role().noteHistory(vote, past.id);
     if (mayHaveReliedOn(config.serverId, past)) ensembleFound();
   }
 

@@ -4,7 +4,12 @@
  * start to the end of the process, because a server that has a leader still answers servers that
  * are looking for one. Production and the model checker use this same class.
  */
-import { hasLostHistory } from "../../../../spec/election/counting.ts";
+import {
+  hasLostHistory,
+  isEmptyCandidate,
+  mayElect,
+  showsHistory,
+} from "../../../../spec/election/counting.ts";
 import {
   type ElectionEffect,
   electionMachine,
@@ -55,6 +60,24 @@ export class ElectionRole implements RoleElection {
 
     const vote = this.chart.context.proposal;
     return { state: this.#settledState(vote), vote };
+  }
+
+  /**
+   * Looks for a history in the vote of a member, whether that vote counts or not.
+   * @param ensembleId the sender's decided id, if it has one
+   */
+  noteHistory(vote: Vote, ensembleId: string | null): void {
+    // Nearly every vote shows one, so the chart is told only while this server may be empty.
+    const { chart } = this;
+    const mayBeEmpty = chart.matches("idle") || isEmptyCandidate(chart.context.initialVote);
+    const isNews = mayBeEmpty && !chart.context.hasSeenHistory;
+    if (isNews && showsHistory(vote, ensembleId)) chart.send({ type: "HISTORY_SEEN" });
+  }
+
+  /** Whether this server is empty, and can find no leader until one with a history is there. */
+  get awaitsServerWithData(): boolean {
+    const { context } = this.chart;
+    return this.chart.matches("looking") && !mayElect(context, context.initialVote);
   }
 
   /**
