@@ -70,6 +70,10 @@ export class Handshake {
   answeredMs = 0;
 
   readonly #context: ConnectionContext;
+
+  /** The last txn that the server had applied when the ConnectRequest arrived. */
+  #zxidAtArrival = 0;
+
   #atArrival: StateAtArrival = {
     mayBeDropped: true,
     hasEnded: false,
@@ -90,8 +94,20 @@ export class Handshake {
     return (
       session.isGivenUp ||
       session.newest.connection !== connection ||
-      ledger.committed.closedSessions.has(session.id)
+      ledger.committed.closedSessions.has(session.id) ||
+      this.#isOvertakenByUpgrade(session)
     );
+  }
+
+  /**
+   * Whether this server has applied another server's upgrade of the session while the
+   * ConnectRequest was waiting. It cannot know then whether the client has returned to that server.
+   */
+  #isOvertakenByUpgrade({ home, upgradedAt }: Session): boolean {
+    const { process } = this.#context;
+    const isAppliedSince =
+      this.#zxidAtArrival < upgradedAt && upgradedAt <= process.database.lastProcessedZxid;
+    return this.response === null && home !== process && isAppliedSince;
   }
 
   /** The server has received the ConnectRequest. */
@@ -112,6 +128,7 @@ export class Handshake {
     );
 
     const session = facts.session(request.sessionId);
+    this.#zxidAtArrival = this.#context.process.database.lastProcessedZxid;
     this.#atArrival = this.#stateOf(session, request.lastZxidSeen);
     if (request.passwd !== null && session.password?.equals(request.passwd)) this.#attach(session);
   }
