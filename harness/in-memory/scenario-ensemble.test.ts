@@ -34,6 +34,9 @@ test("a leader whose disk fails stops, and the others continue", async () => {
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === 3, 10_000);
 
+  // The snapshot with the new ensemble's id would fail too.
+  await ensemble.run(1000);
+
   const first = ensemble.leader();
   if (first === undefined) throw new Error("Somebody leads.");
 

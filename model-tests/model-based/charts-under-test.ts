@@ -42,6 +42,7 @@ import {
   ElectionHarness,
   type ElectionVariant,
   electionAlphabet,
+  lookOf,
 } from "./harnesses/election-harness.ts";
 import {
   HANDLER_INIT_LIMIT_MS,
@@ -188,13 +189,9 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
   };
 }
 
-function pathsThatOpenChannels({
-  self,
-  voters,
-  observers,
-  zxid,
-}: ElectionVariant): EventObject[][] {
-  const look = { type: "LOOK", zxid, currentEpoch: 1 };
+function pathsThatOpenChannels(variant: ElectionVariant): EventObject[][] {
+  const { self, voters, observers } = variant;
+  const look = lookOf(variant);
   const up = [...voters, ...observers]
     .filter((id) => id !== self)
     .map((peer) => ({ type: "CHANNEL_UP", peer }));
@@ -290,6 +287,12 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         voters: [1, 2, 3],
         observers: [],
         zxid: -1,
+      }),
+      electionSetting("an empty voter", 100, {
+        self: 2,
+        voters: [1, 2, 3],
+        observers: [],
+        zxid: 0,
       }),
       electionSetting("an observer", 50, { self: 1, voters: [2, 3, 4], observers: [1], zxid: 5 }),
       electionSetting("the only voter", 3, { self: 1, voters: [1], observers: [4], zxid: 5 }),

@@ -141,8 +141,8 @@ test("one of two servers can be replaced, because the other has all writes", asy
 });
 
 /** An ensemble whose first `from` servers have /node. The others are empty, and have never run. */
-async function beforeGrowth(seed: number, from: number, to: number) {
-  const config = "preAllocSize=64";
+async function beforeGrowth(seed: number, from: number, to: number, settings = "") {
+  const config = `preAllocSize=64\n${settings}`;
   const ensemble = new ScenarioEnsemble({ seed, servers: to, listed: from, config });
   ensemble.start();
   await ensemble.until(() => ensemble.serving().length === from, 10_000);
@@ -153,6 +153,9 @@ async function beforeGrowth(seed: number, from: number, to: number) {
   for (const id of ids) ensemble.relist(id, ids);
   return { ensemble, old: ensemble.servers.slice(0, from), added: ensemble.servers.slice(from) };
 }
+
+const hasSeenHistory = ({ server }: SimServer) =>
+  server!.member.election!.chart.context.hasSeenHistory;
 
 /** With the last seed, three servers that grow to seven wait in discovery for the added ones. */
 const GROWTHS = [...SEEDS, 402_872].flatMap((seed) => [
@@ -196,10 +199,7 @@ test.for([1, 3])("added servers wait for %i old ones that they have heard of", a
 
   // The old server stops before any of the added ones has its data.
   for (const server of added) server.start();
-  await ensemble.until(
-    () => added.every(({ server }) => server!.member.election!.awaitsServerWithData),
-    1000,
-  );
+  await ensemble.until(() => added.every(hasSeenHistory), 1000);
   stop(old[0]!);
 
   expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
@@ -225,14 +225,36 @@ test("added servers remember an old one that they have met while their disks wer
   await expectAllToServe(ensemble, "/node");
 });
 
+test("added servers wait while the old one loads its data", async () => {
+  const { ensemble, old, added } = await beforeGrowth(1, 1, 3);
+  stop(...old);
+  old[0]!.start();
+  old[0]!.isDiskStalled = true;
+  for (const server of added) server.start();
+
+  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+  expect(added[0]!.server!.view.troubles().join()).toContain("the vote of server 1, which may");
+
+  old[0]!.isDiskStalled = false;
+  await expectAllToServe(ensemble, "/node");
+});
+
+test("added servers show read-only clients no empty tree once they have heard of data", async () => {
+  const { ensemble, old, added } = await beforeGrowth(1, 3, 7, "readonlymode.enabled=true");
+  stop(...old);
+  old[0]!.start();
+  added[0]!.start();
+  await ensemble.run(10_000);
+
+  expect(old[0]!.server!.view.mode()).toBe("read-only");
+  expect(added[0]!.server!.view.mode()).toBeNull();
+});
+
 test("added servers elect nobody after their running ensemble has stopped", async () => {
   // The first leader of an ensemble was empty when it was elected, and its votes still say so.
   const { ensemble, old, added } = await beforeGrowth(1, 3, 7);
   for (const server of added) server.start();
-  await ensemble.until(
-    () => added.every(({ server }) => server!.member.election!.chart.context.hasSeenHistory),
-    1000,
-  );
+  await ensemble.until(() => added.every(hasSeenHistory), 1000);
   stop(...old);
   expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
 

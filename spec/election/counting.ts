@@ -65,11 +65,17 @@ export interface ElectionContext extends ElectionInput {
   /** Whether a member has shown that the ensemble has a history. This lasts until a restart. */
   readonly hasSeenHistory: boolean;
 
+  /** The voters that have said in this election that they have lost their history. */
+  readonly abstaining: readonly ServerId[];
+
   /** The voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
 
   /** The time until this server repeats its vote. It doubles with each repetition. */
   readonly resendIntervalMs: number;
+
+  /** The sum of these intervals in this election so far. */
+  readonly waitedMs: number;
 }
 
 export type ElectionEvent =
@@ -160,21 +166,37 @@ export function isEmptyCandidate({ zxid, peerEpoch }: Vote): boolean {
   return zxid === ZERO_ZXID && peerEpoch === 0;
 }
 
-/**
- * Whether the vote names a candidate that has served. An epoch alone shows that only if the sender
- * has a decided id, because a first leader stores its epoch before it has a quorum.
- */
-export function showsHistory(vote: Vote, ensembleId: string | null): boolean {
-  const hasOnlyEpoch = vote.zxid === ZERO_ZXID && vote.peerEpoch > 0;
-  return vote.zxid > ZERO_ZXID || (hasOnlyEpoch && ensembleId !== null);
+/** Whether the vote shows that some server has a history. */
+export function showsHistory(vote: Vote): boolean {
+  return vote.zxid !== NO_ZXID && !isEmptyCandidate(vote);
+}
+
+/** So long does a silent voter delay the election of an empty server. Few trees load for longer. */
+const MAX_WAIT_FOR_SILENT_VOTER_MS = 60_000;
+
+/** The voters that have not been found unreachable, and have said nothing. They may be loading. */
+export function silentVoters(context: ElectionContext): ServerId[] {
+  const { quorum, self, ballots, outOfElection, abstaining, unreachable } = context;
+  const hasSpoken = (id: ServerId) =>
+    id in ballots || id in outOfElection || abstaining.includes(id);
+  return votersOf(quorum).filter(
+    (id) => id !== self && !hasSpoken(id) && !unreachable.includes(id),
+  );
 }
 
 /**
  * Whether this server may decide for the candidate. Servers that were added to zoo.cfg can be a
  * quorum by themselves. If they elected one of their own, there would be a second, empty ensemble.
  */
-export function mayElect({ hasSeenHistory }: ElectionContext, vote: Vote): boolean {
-  return !hasSeenHistory || !isEmptyCandidate(vote);
+export function mayElect(context: ElectionContext, vote: Vote): boolean {
+  // A vote for this server may stem from before it was emptied.
+  const candidate = vote.leader === context.self ? context.initialVote : vote;
+  if (!isEmptyCandidate(candidate)) return true;
+
+  // If a server with a history followed, its notifications would no longer show that history.
+  if (context.hasSeenHistory || showsHistory(context.initialVote)) return false;
+
+  return silentVoters(context).length === 0 || context.waitedMs >= MAX_WAIT_FOR_SILENT_VOTER_MS;
 }
 
 // --- Votes of looking servers

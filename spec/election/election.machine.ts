@@ -11,8 +11,8 @@
  *
  * Differences from Apache ZooKeeper: if every voter has either voted for the candidate or is known
  * to be unreachable, the server decides without the finalize wait
- * (docs/differences/replication.md). And a server that has seen a history elects no empty server
- * (docs/differences/membership.md).
+ * (docs/differences/replication.md). And no empty server is elected while another one may have a
+ * history (docs/differences/membership.md).
  *
  * Sources: FastLeaderElection (lookForLeader, WorkerReceiver); Medeiros, "ZooKeeper's atomic
  * broadcast protocol". Diagram: docs/charts/election.svg.
@@ -43,6 +43,7 @@ import {
   hasLostHistory,
   isAmongNonVoters,
   isEligibleVote,
+  isEmptyCandidate,
   isValidVote,
   leadsByItsOwnConfiguration,
   mayElect,
@@ -50,6 +51,7 @@ import {
   namesUnexpectedCandidate,
   opposesLeader,
   revealsRunningEnsemble,
+  silentVoters,
 } from "./counting.ts";
 
 /** How long a server whose vote has a quorum waits for a better vote, as in Apache ZooKeeper. */
@@ -195,7 +197,8 @@ export const electionMachine = setup({
 
     // Settled servers
     senderFollowsEmptyServer: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") && !mayElect(context, event.vote),
+      isNotification(event, "FOLLOWING", "LEADING") &&
+      !mayElect(afterSettledVote(context, event), event.vote),
 
     // Settled servers with another configuration
     otherConfigurationHasLeader: ({ context, event }) =>
@@ -221,6 +224,12 @@ export const electionMachine = setup({
       !isEligibleVote(context, event) &&
       !isAmongNonVoters(context, event) &&
       event.vote.electionEpoch <= context.round,
+
+    voterAbstains: ({ context, event }) =>
+      isNotification(event, "LOOKING") &&
+      event.vote.zxid === NO_ZXID &&
+      silentVoters(context).includes(event.from) &&
+      isEmptyCandidate(context.initialVote),
 
     // The state of the count
     quorumReached: ({ context }) => candidateHasQuorum(context),
@@ -255,8 +264,10 @@ export const electionMachine = setup({
     opposingVotes: {},
     needsFinalizeWait: false,
     hasSeenHistory: false,
+    abstaining: [],
     unreachable: [],
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+    waitedMs: 0,
   }),
   initial: "idle",
   on: {
@@ -313,7 +324,9 @@ export const electionMachine = setup({
             // What settled servers said in an earlier election may name the leader that was just
             // lost.
             outOfElection: {},
+            abstaining: [],
             resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+            waitedMs: 0,
           };
         }),
         "channels.connect",
@@ -334,7 +347,7 @@ export const electionMachine = setup({
               proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
             }),
           },
-          { description: "That server is empty, and the ensemble has a history." },
+          { description: "That server is empty, and another one may have a history." },
         ],
 
         // The first transition whose guard holds is taken. One that enters `collecting` has the
@@ -409,11 +422,14 @@ export const electionMachine = setup({
             })),
           },
 
-          // --- 2. The sender has elected an empty server, and this one has seen a history.
+          // --- 2. The sender has elected an empty server, which this one may not do.
 
           {
             guard: "senderFollowsEmptyServer",
-            description: "Ignore it, so that this server does not help to start an empty ensemble.",
+            description: "Remember it, but do not help to start an empty ensemble.",
+            actions: assign({
+              outOfElection: ({ context, event }) => afterSettledVote(context, event).outOfElection,
+            }),
           },
 
           // --- 3. The sender is settled, and the membership is changing. Our own voters may never
@@ -488,6 +504,13 @@ export const electionMachine = setup({
             actions: answer({ settled: false }),
           },
           {
+            guard: "voterAbstains",
+            description: "A voter has lost its history, so an empty server need not wait for it.",
+            actions: assign({
+              abstaining: ({ context, event }) => [...context.abstaining, event.from],
+            }),
+          },
+          {
             description:
               "The sender or its candidate is no voter, " +
               "or the candidate or this server has lost its history.",
@@ -511,6 +534,7 @@ export const electionMachine = setup({
               reenter: true,
               actions: [
                 assign({
+                  waitedMs: ({ context }) => context.waitedMs + context.resendIntervalMs,
                   resendIntervalMs: ({ context }) =>
                     Math.min(context.resendIntervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS),
                 }),
@@ -530,7 +554,7 @@ export const electionMachine = setup({
               target: "collecting",
               description:
                 "One of these voters has changed its vote or has joined another leader, " +
-                "or the candidate is empty and a history has been seen.",
+                "or the candidate is empty and another server may have a history.",
             },
           ],
           after: { finalizeWait: decide },

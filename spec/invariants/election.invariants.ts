@@ -213,13 +213,19 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   },
 ];
 
-/** Like a step invariant, for a model that remembers which votes have reached each server. */
+/** Like a step invariant, for a model that knows the channels, and which votes have arrived. */
 export const NO_EMPTY_LEADER = {
   id: "E3",
   name: "NoEmptyLeader",
-  sentence: "An empty server that has received a vote with a txn decides for no empty server.",
-  happens: (decision: Decision | null, { hasHeardOfTxn }: { hasHeardOfTxn: boolean }): boolean =>
-    hasHeardOfTxn && decision !== null && decision.vote.zxid === 0 && decision.vote.peerEpoch === 0,
+  sentence:
+    "An empty server that has received a vote with a txn, or is connected to a server that has " +
+    "started with one, decides neither for itself nor for a vote that names an empty server.",
+  happens: (decision: Decision | null, couldKnowOfTxn: boolean): boolean => {
+    if (decision === null || !couldKnowOfTxn) return false;
+
+    const { leader, zxid, peerEpoch } = decision.vote;
+    return leader === decision.self || (zxid === 0 && peerEpoch === 0);
+  },
 } as const;
 
 /**

@@ -4,6 +4,7 @@
  * implements. Nearly everything is a function that is evaluated on request, so that a view costs
  * nothing while nobody asks.
  */
+import { silentVoters } from "../../spec/election/counting.ts";
 import { makeZxid, NO_EPOCH, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { ChartTrace, ChartWatcher } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
@@ -23,6 +24,7 @@ import { Authentication } from "./auth/authentication.ts";
 import {
   ADVICE_FOR_EMPTY_SERVER,
   AWAITS_SERVER_WITH_DATA,
+  awaitsSilentVoters,
   EMPTY_SERVER,
 } from "./config/operator-advice.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
@@ -185,7 +187,11 @@ function troublesOf({ storage, member, database }: Server): string[] {
   if (currentEpoch === NO_EPOCH && hasFoundEnsemble && storage.health.damage === null) {
     troubles.push(EMPTY_SERVER, ADVICE_FOR_EMPTY_SERVER);
   }
-  if (member.election?.awaitsServerWithData) troubles.push(AWAITS_SERVER_WITH_DATA);
+  if (member.election?.awaitsHistory()) {
+    const { context } = member.election.chart;
+    const silent = silentVoters(context);
+    troubles.push(context.hasSeenHistory ? AWAITS_SERVER_WITH_DATA : awaitsSilentVoters(silent));
+  }
   return troubles;
 }
 

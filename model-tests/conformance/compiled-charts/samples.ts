@@ -167,7 +167,6 @@ const election = samples(electionMachine, record({ self: server, quorum }), {
   }),
   MEMBERSHIP_CHANGED: record({ quorum }),
   APPOINTED: record({ vote }),
-  HISTORY_SEEN: record({}),
   CHANNEL_UP: record({ peer: server }),
   CHANNEL_DOWN: record({ peer: server }),
   EPOCH_ESTABLISHED: record({ epoch }),

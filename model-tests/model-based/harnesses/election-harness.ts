@@ -55,15 +55,13 @@ export function electionAlphabet(
 
   return (snapshot) => {
     const context = snapshot.context as ElectionContext;
-    const mayBeEmpty = snapshot.matches("idle") && !context.hasSeenHistory;
+    const mayBeEmpty = !context.hasSeenHistory && (snapshot.matches("idle") || variant.zxid === 0);
     const emptyVotes = context.hasSeenHistory ? others.slice(0, 1).map(empty) : [];
 
     return listedIn(snapshot).flatMap((type): EventObject[] => {
       switch (type) {
         case "LOOK":
-          return context.round >= ROUNDS
-            ? []
-            : [{ type, zxid: variant.zxid, currentEpoch: 1 } as EventObject];
+          return context.round >= ROUNDS ? [] : [lookOf(variant)];
         case "CHANNEL_UP":
         case "CHANNEL_DOWN":
           return others.map((peer) => ({ type, peer }) as EventObject);
@@ -79,7 +77,7 @@ export function electionAlphabet(
           return mayBeEmpty ? [{ type }] : [];
         case "NOTIFICATION":
           // Any other vote would first cause HISTORY_SEEN.
-          if (mayBeEmpty) return others.map((from) => notification(from, "LOOKING", empty(from)));
+          if (mayBeEmpty) return others.flatMap(withoutHistory);
           return [
             ...notificationsFor(variant, context),
             ...emptyVotes.map((one) => notification(one.leader, "LEADING", one)),
@@ -91,6 +89,10 @@ export function electionAlphabet(
   };
 }
 
+/** The start of an election. A server without a txn is an empty one. */
+export const lookOf = ({ zxid }: ElectionVariant): EventObject =>
+  ({ type: "LOOK", zxid, currentEpoch: zxid === 0 ? 0 : 1 }) as EventObject;
+
 const vote = (leader: number, zxid: number, electionEpoch: number): Vote =>
   ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
 
@@ -98,6 +100,13 @@ const empty = (leader: number): Vote => ({ ...vote(leader, 0, 1), peerEpoch: 0 a
 
 const notification = (from: number, state: PeerState, cast: Vote) =>
   ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
+
+/** The notifications of a server that is empty, or has lost its history. */
+const withoutHistory = (from: number): EventObject[] => [
+  notification(from, "LOOKING", empty(from)),
+  notification(from, "LEADING", empty(from)),
+  notification(from, "LOOKING", vote(from, NO_ZXID, 1)),
+];
 
 /** The notifications that the server may get. Its own last zxid is 5, unless it has no history. */
 function notificationsFor(
@@ -232,7 +241,7 @@ export class ElectionHarness extends RecordingHarness {
         this.#election.role.established(event.epoch);
         return null;
       case "HISTORY_SEEN":
-        this.#election.role.noteHistory(vote(this.#variant.self, 6, 0), null);
+        this.#election.role.noteHistory(vote(this.#variant.self, 6, 0));
         return null;
       case "APPOINTED":
         this.#election.role.chart.send(event);

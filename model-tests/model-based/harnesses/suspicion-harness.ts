@@ -205,7 +205,10 @@ export class SuspicionHarness extends RecordingHarness {
         matches: () => context.leader === 3,
         send: sender("peer"),
       },
-      election: { chart: { matches: () => context.leader === null, send: sender("election") } },
+      election: {
+        chart: { matches: () => context.leader === null, send: sender("election") },
+        refuses: () => false,
+      },
       logger: ({ level, data }: LogMessage) => this.outputs.push(`log ${data?.["code"] ?? level}`),
       unexpected: (_: string, state: string, event: string) =>
         this.outputs.push(`unexpected ${event} in ${state}`),

@@ -94,8 +94,8 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
 
   const properties = electionProperties<ElectionState>({ goals, decisionOf });
   const noEmptyLeader = neverStep<ElectionState>(title(NO_EMPTY_LEADER), (_, after, action) => {
-    const hasHeardOfTxn = system.hasHeardOfTxn(after.words, actionOf(action).server);
-    return NO_EMPTY_LEADER.happens(decisionOf(action), { hasHeardOfTxn });
+    const couldKnowOfTxn = system.couldKnowOfTxn(after.words, actionOf(action).server);
+    return NO_EMPTY_LEADER.happens(decisionOf(action), couldKnowOfTxn);
   });
 
   return {
@@ -260,7 +260,7 @@ export function electionBoundsText(bounds: ElectionBounds): string {
     combinations === 1 ? "1 history" : `${combinations} histories`,
     empty > 0 ? `${empty} empty` : "",
     start === "apart" ? "starting in any order" : "",
-    crashes > 0 ? `${crashes} crash` : "",
+    crashes > 0 ? `${crashes} crash${bounds.crashesEmpty ? " that empties a disk" : ""}` : "",
     breaks > 0 ? `${breaks} break` : "",
     epochs > 0 ? `${epochs} new epoch` : "",
     `<= ${rounds} rounds`,

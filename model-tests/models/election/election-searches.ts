@@ -58,7 +58,22 @@ const OBSERVER: ElectionBounds = {
 };
 
 /** Two empty servers have been added to one with a txn, and are a quorum by themselves. */
-const ADDED: ElectionBounds = { ...APART, histories: [[[0, 1]], EMPTY, EMPTY] };
+const ADDED: ElectionBounds = {
+  ...CALM,
+  start: "apart",
+  histories: [[[0, 1]], EMPTY, EMPTY],
+  epochs: 1,
+};
+
+/** A server may come back empty while votes still name its history. */
+const ADDED_AND_EMPTIED: ElectionBounds = {
+  ...ADDED,
+  start: "together",
+  crashes: 1,
+  crashesEmpty: true,
+  epochs: 0,
+  timersOutlastMessages: true,
+};
 
 /** Only three of five servers are up, so all three must agree. */
 const THREE_OF_FIVE: ElectionBounds = {
@@ -86,8 +101,8 @@ function search(
   more: Partial<Search> = {},
 ): Search {
   const title = `election/${name}`;
-  // Liveness needs the complete graph.
-  const liveness = more.maxDepth === undefined;
+  // Liveness needs the complete graph, and a server that still has the data.
+  const liveness = more.maxDepth === undefined && !bounds.crashesEmpty;
   const load = async () => electionModel({ name: title, bounds, goals, liveness });
   return { name: title, bounds: electionBoundsText(bounds), length: "quick", load, ...more };
 }
@@ -101,6 +116,7 @@ export const ELECTION_SEARCHES: readonly Search[] = [
   search("apart, new epoch", APART_NEW_EPOCH, [quorum, withoutOne, again, late]),
   search("observer", OBSERVER, [quorum, again, late]),
   search("added servers", ADDED, [quorum, withoutOne, again, late]),
+  search("added servers, emptied disk", ADDED_AND_EMPTIED, [quorum, again]),
   search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
   search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {
     length: "long",

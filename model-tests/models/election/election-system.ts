@@ -35,6 +35,9 @@ export interface ElectionBounds {
 
   readonly crashes: number;
 
+  /** Whether a crash also empties the server's disk. */
+  readonly crashesEmpty?: boolean;
+
   /** Total number of channels that break. */
   readonly breaks: number;
 
@@ -105,6 +108,7 @@ const epochsIn = (spent: number): number => (spent >> 8) & 15;
 function historyWord(epoch: number, zxid: number): number {
   return epoch * 64 + zxid;
 }
+const EMPTY = historyWord(0, 0);
 export const epochOfWord = (word: number): Epoch => (word >> 6) as Epoch;
 export const zxidOfWord = (word: number): Zxid => (word & 63) as Zxid;
 
@@ -153,8 +157,20 @@ export class ElectionSystem {
     return words[this.#disks + i] as number;
   }
 
-  hasHeardOfTxn(words: Words, i: number): boolean {
-    return (((words[this.#hasHeardOfTxn] as number) >> i) & 1) === 1;
+  /**
+   * Whether the server is empty, and has heard of a txn or is connected to a server that has
+   * started with one. A server that got its txn later may have voted as an empty one before.
+   */
+  couldKnowOfTxn(words: Words, i: number): boolean {
+    if (this.history(words, i) !== EMPTY) return false;
+    if ((((words[this.#hasHeardOfTxn] as number) >> i) & 1) === 1) return true;
+
+    for (let j = 0; j < this.size; j++) {
+      const isConnected = j !== i && this.net.isUp(words, i, j) && this.net.isRunning(words, j);
+      const hasStartedWithTxn = this.bounds.histories[j]!.every(([, zxid]) => zxid > 0);
+      if (isConnected && hasStartedWithTxn && this.history(words, j) !== EMPTY) return true;
+    }
+    return false;
   }
 
   initial(emit: (words: Words) => void): void {
@@ -289,6 +305,7 @@ export class ElectionSystem {
     this.#leave(words, i);
     words[this.#spent] = (words[this.#spent] as number) + A_CRASH;
     words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) & ~(1 << i);
+    if (this.bounds.crashesEmpty) words[this.#disks + i] = EMPTY;
     this.net.crash(words, i);
   };
 
@@ -303,7 +320,7 @@ export class ElectionSystem {
 
   readonly #deliver = (words: Words, i: number, j: number): void => {
     const { vote } = this.voters.messages.get(this.net.underWay(words, j, i))!;
-    if (vote.zxid > 0 && this.history(words, i) === historyWord(0, 0)) {
+    if (vote.zxid > 0 && this.history(words, i) === EMPTY) {
       words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) | (1 << i);
     }
     this.net.deliver(words, i, j);

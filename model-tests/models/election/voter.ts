@@ -74,7 +74,7 @@ export class Voters {
       eventKey: JSON.stringify,
       step: (state, event) =>
         this.#run(contextOf(state).self, state, (role) => {
-          if (event.type === "NOTIFICATION") role.noteHistory(event.vote, null);
+          if (event.type === "NOTIFICATION") role.noteHistory(event.vote);
           role.chart.send(event as ElectionEvent);
         }),
     });
@@ -216,7 +216,7 @@ function receivedVotes(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[
 
 /**
  * Removes data that no later step reads: waiting times, the order in which channels ended, and, if
- * the election has finished, all received votes.
+ * the election has finished, all received votes. So the wait for a silent voter never runs out.
  */
 function withoutDeadMemory(state: ChartState): ChartState {
   const context = contextOf(state);
@@ -228,6 +228,7 @@ function withoutDeadMemory(state: ChartState): ChartState {
   const kept: ElectionContext = {
     ...context,
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
+    waitedMs: 0,
     unreachable: [...context.unreachable].sort(),
     // The round in `initialVote` is always overwritten before it is read.
     initialVote: { ...(settled && !isEmpty ? context.proposal : initialVote), electionEpoch: 0 },

@@ -250,8 +250,16 @@ export const EMPTY_SERVER =
   "acknowledged, so it has no vote until it has copied the data from a leader.";
 
 export const AWAITS_SERVER_WITH_DATA =
-  "This server is empty, and has heard from a member that has data, so it elects no empty " +
-  "server. Start the members that have data. If their data is to be given up, restart this server.";
+  "This server is empty, and has heard that another member has data, so it elects no empty " +
+  "server. Start the members that have data; a majority of the old members is needed. To begin " +
+  "without that data, stop all servers, and then start only the empty ones.";
+
+export function awaitsSilentVoters(ids: readonly number[]): string {
+  return (
+    "This server is empty, and waits for up to a minute for the vote of " +
+    `server ${ids.join(", ")}, which may still be loading its data.`
+  );
+}
 
 /** The command is for the other servers, whose paths this one does not know. */
 export const ADVICE_FOR_EMPTY_SERVER =

@@ -521,6 +521,7 @@ export class EnsembleMember {
       election: {
         look: (zxid: Zxid, currentEpoch: Epoch) => this.#look(zxid, currentEpoch),
         established: (epoch: Epoch) => this.election?.established(epoch),
+        awaitsHistory: () => this.election?.awaitsHistory() ?? false,
       },
       notifications: this.#electionPort,
       elected: (leader) => this.#elected(leader),

@@ -194,8 +194,9 @@ export class Peer implements ReconfigurablePeer {
     if (services.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
 
     // Clients must not read txns that a later leader may truncate, nor the empty tree of a server
-    // that has lost its history.
-    const hasHistory = chart.context.currentEpoch !== NO_EPOCH;
+    // that has lost the ensemble's history, or has not received it yet.
+    const hasHistory =
+      chart.context.currentEpoch !== NO_EPOCH && !services.election.awaitsHistory?.();
     const isTreeCommitted = services.state.lastProcessed <= this.#lastCommitted;
     if (hasHistory && isTreeCommitted) {
       chart.send({ type: "LEADER_MISSED" });
@@ -207,7 +208,7 @@ export class Peer implements ReconfigurablePeer {
 
     const reason = hasHistory
       ? "this server's last transactions may not be committed"
-      : "this server has lost its history";
+      : "this server lacks the ensemble's history";
     services.logger({
       level: "warn",
       message: `read-only clients are not served yet: ${reason}`,

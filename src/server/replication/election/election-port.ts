@@ -326,7 +326,7 @@ export class ElectionPort implements RoleNotifications {
       vote,
       voters: pastVoters ?? membership.quorum.voters,
     };
-    this.#options.role().noteHistory(vote, past.id);
+    this.#options.role().noteHistory(vote);
     if (mayHaveReliedOn(config.serverId, past)) ensembleFound();
   }
 

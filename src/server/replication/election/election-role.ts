@@ -62,22 +62,24 @@ export class ElectionRole implements RoleElection {
     return { state: this.#settledState(vote), vote };
   }
 
-  /**
-   * Looks for a history in the vote of a member, whether that vote counts or not.
-   * @param ensembleId the sender's decided id, if it has one
-   */
-  noteHistory(vote: Vote, ensembleId: string | null): void {
+  /** Looks for a history in the vote of a member, whether that vote counts or not. */
+  noteHistory(vote: Vote): void {
     // Nearly every vote shows one, so the chart is told only while this server may be empty.
     const { chart } = this;
     const mayBeEmpty = chart.matches("idle") || isEmptyCandidate(chart.context.initialVote);
     const isNews = mayBeEmpty && !chart.context.hasSeenHistory;
-    if (isNews && showsHistory(vote, ensembleId)) chart.send({ type: "HISTORY_SEEN" });
+    if (isNews && showsHistory(vote)) chart.send({ type: "HISTORY_SEEN" });
   }
 
-  /** Whether this server is empty, and can find no leader until one with a history is there. */
-  get awaitsServerWithData(): boolean {
-    const { context } = this.chart;
-    return this.chart.matches("looking") && !mayElect(context, context.initialVote);
+  /** Whether this server looks for a leader, and may not elect this candidate. */
+  refuses(vote: Vote): boolean {
+    return this.chart.matches("looking") && !mayElect(this.chart.context, vote);
+  }
+
+  /** Whether this server is empty, and waits for another one that has, or may have, a history. */
+  awaitsHistory(): boolean {
+    const { initialVote } = this.chart.context;
+    return isEmptyCandidate(initialVote) && this.refuses(initialVote);
   }
 
   /**

@@ -307,6 +307,9 @@ export interface RoleElection {
 
   /** The server serves in this epoch. */
   established(epoch: Epoch): void;
+
+  /** Whether this server is empty, and waits for another one that has, or may have, a history. */
+  awaitsHistory?(): boolean;
 }
 
 /** What `ElectionRole` needs. Models in which an oracle chooses the leader do not provide it. */
