@@ -171,7 +171,7 @@ export function showsHistory(vote: Vote): boolean {
   return vote.zxid !== NO_ZXID && !isEmptyCandidate(vote);
 }
 
-/** So long does a silent voter delay the election of an empty server. Few trees load for longer. */
+/** How long a silent voter can delay the election of an empty server. Most trees load sooner. */
 const MAX_WAIT_FOR_SILENT_VOTER_MS = 60_000;
 
 /** The voters that have not been found unreachable, and have said nothing. They may be loading. */
