@@ -91,7 +91,7 @@ export const ELECTION_EVENTS: Sources<ElectionEvent> = {
   NOTIFICATION: "wire",
   MEMBERSHIP_CHANGED: "inside",
   APPOINTED: "inside",
-  HISTORY_SEEN: "wire",
+  MEMBER_HEARD: "wire",
   CHANNEL_UP: "wire",
   CHANNEL_DOWN: "wire",
   EPOCH_ESTABLISHED: "inside",

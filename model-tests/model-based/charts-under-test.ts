@@ -179,8 +179,9 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
     input: { self, quorum: { voters } },
     alphabet: electionAlphabet(variant),
     memory: (snapshot) => {
-      const { ballots, unreachable, hasSeenHistory } = snapshot.context as ElectionContext;
-      return `${Object.keys(ballots)} ${unreachable.length} ${hasSeenHistory}`;
+      const { ballots, unreachable, heardFrom, hasSeenHistory } =
+        snapshot.context as ElectionContext;
+      return `${Object.keys(ballots)} ${unreachable.length} ${hasSeenHistory || heardFrom}`;
     },
     // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
     // opened the connection.

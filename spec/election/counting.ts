@@ -65,8 +65,8 @@ export interface ElectionContext extends ElectionInput {
   /** Whether a member has shown that the ensemble has a history. This lasts until a restart. */
   readonly hasSeenHistory: boolean;
 
-  /** The voters that have said in this election that they have lost their history. */
-  readonly abstaining: readonly ServerId[];
+  /** The members that this server has heard from since its start, if it is empty. */
+  readonly heardFrom: readonly ServerId[];
 
   /** The voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
@@ -92,8 +92,11 @@ export type ElectionEvent =
     }
   /** Votes have not decided the election, and heartbeats show who can lead (spec/suspicion). */
   | { readonly type: "APPOINTED"; readonly vote: Vote }
-  /** The notification of a member has shown that the ensemble has a history (`showsHistory`). */
-  | { readonly type: "HISTORY_SEEN" }
+  /**
+   * A member has sent a notification, which may or may not count. It is reported only to a server
+   * that may be empty, and only if that learns something from it.
+   */
+  | { readonly type: "MEMBER_HEARD"; readonly from: ServerId; readonly showsHistory: boolean }
   /** The connection to the election port of `peer` has opened, or has failed. */
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
   | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
@@ -175,13 +178,13 @@ export function showsHistory(vote: Vote): boolean {
 const MAX_WAIT_FOR_SILENT_VOTER_MS = 60_000;
 
 /** The voters that have not been found unreachable, and have said nothing. They may be loading. */
-export function silentVoters(context: ElectionContext): ServerId[] {
-  const { quorum, self, ballots, outOfElection, abstaining, unreachable } = context;
-  const hasSpoken = (id: ServerId) =>
-    id in ballots || id in outOfElection || abstaining.includes(id);
-  return votersOf(quorum).filter(
-    (id) => id !== self && !hasSpoken(id) && !unreachable.includes(id),
-  );
+export function silentVoters({
+  quorum,
+  self,
+  heardFrom,
+  unreachable,
+}: ElectionContext): ServerId[] {
+  return votersOf(quorum).filter((id) => ![self, ...heardFrom, ...unreachable].includes(id));
 }
 
 /**
@@ -196,7 +199,12 @@ export function mayElect(context: ElectionContext, vote: Vote): boolean {
   // If a server with a history followed, its notifications would no longer show that history.
   if (context.hasSeenHistory || showsHistory(context.initialVote)) return false;
 
-  return silentVoters(context).length === 0 || context.waitedMs >= MAX_WAIT_FOR_SILENT_VOTER_MS;
+  // An observer, or a voter that has lost its history, adds nothing to a leader's quorum.
+  if (context.initialVote.zxid === NO_ZXID) return true;
+
+  // The vote shows that its candidate is empty, so that one need not speak itself.
+  const awaitsNobody = silentVoters(context).every((id) => id === vote.leader);
+  return awaitsNobody || context.waitedMs >= MAX_WAIT_FOR_SILENT_VOTER_MS;
 }
 
 // --- Votes of looking servers

@@ -43,7 +43,6 @@ import {
   hasLostHistory,
   isAmongNonVoters,
   isEligibleVote,
-  isEmptyCandidate,
   isValidVote,
   leadsByItsOwnConfiguration,
   mayElect,
@@ -51,7 +50,6 @@ import {
   namesUnexpectedCandidate,
   opposesLeader,
   revealsRunningEnsemble,
-  silentVoters,
 } from "./counting.ts";
 
 /** How long a server whose vote has a quorum waits for a better vote, as in Apache ZooKeeper. */
@@ -197,8 +195,7 @@ export const electionMachine = setup({
 
     // Settled servers
     senderFollowsEmptyServer: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") &&
-      !mayElect(afterSettledVote(context, event), event.vote),
+      isNotification(event, "FOLLOWING", "LEADING") && !mayElect(context, event.vote),
 
     // Settled servers with another configuration
     otherConfigurationHasLeader: ({ context, event }) =>
@@ -224,12 +221,6 @@ export const electionMachine = setup({
       !isEligibleVote(context, event) &&
       !isAmongNonVoters(context, event) &&
       event.vote.electionEpoch <= context.round,
-
-    voterAbstains: ({ context, event }) =>
-      isNotification(event, "LOOKING") &&
-      event.vote.zxid === NO_ZXID &&
-      silentVoters(context).includes(event.from) &&
-      isEmptyCandidate(context.initialVote),
 
     // The state of the count
     quorumReached: ({ context }) => candidateHasQuorum(context),
@@ -264,7 +255,7 @@ export const electionMachine = setup({
     opposingVotes: {},
     needsFinalizeWait: false,
     hasSeenHistory: false,
-    abstaining: [],
+    heardFrom: [],
     unreachable: [],
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
     waitedMs: 0,
@@ -272,9 +263,13 @@ export const electionMachine = setup({
   initial: "idle",
   on: {
     MEMBERSHIP_CHANGED: { actions: assign({ quorum: ({ event }) => event.quorum }) },
-    HISTORY_SEEN: {
-      description: "From now on, this server decides for no empty candidate.",
-      actions: assign({ hasSeenHistory: true }),
+    MEMBER_HEARD: {
+      description:
+        "An empty server need not wait for that member, and learns if there is a history.",
+      actions: assign({
+        heardFrom: ({ context, event }) => [...new Set([...context.heardFrom, event.from])],
+        hasSeenHistory: ({ context, event }) => context.hasSeenHistory || event.showsHistory,
+      }),
     },
     CHANNEL_UP: {
       actions: assign({
@@ -324,7 +319,6 @@ export const electionMachine = setup({
             // What settled servers said in an earlier election may name the leader that was just
             // lost.
             outOfElection: {},
-            abstaining: [],
             resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
             waitedMs: 0,
           };
@@ -502,13 +496,6 @@ export const electionMachine = setup({
             guard: "nonVoterAsks",
             description: "An observer, or another non-voter, asks for the leader.",
             actions: answer({ settled: false }),
-          },
-          {
-            guard: "voterAbstains",
-            description: "A voter has lost its history, so an empty server need not wait for it.",
-            actions: assign({
-              abstaining: ({ context, event }) => [...context.abstaining, event.from],
-            }),
           },
           {
             description:

@@ -506,7 +506,7 @@ const empty = (leader: number): Vote => vote(leader, 0, 1, 0);
 test("a server that has seen a history accepts no appointment of an empty server", () => {
   const one = election();
   one.look(0, 0);
-  one.chart.send({ type: "HISTORY_SEEN" });
+  one.chart.send({ type: "MEMBER_HEARD", from: 2 as ServerId, showsHistory: true });
 
   one.chart.send({ type: "APPOINTED", vote: empty(3) });
   expect(one.chart.matches("looking")).toBe(true);
@@ -534,12 +534,12 @@ test("an empty server is elected after a minute, although a voter is still silen
   expect(waitedMs).toBeLessThan(63_000);
 });
 
-test("empty servers do not wait for a voter that has lost its history", () => {
+test("empty servers wait for a silent voter only until it has sent any notification", () => {
   const one = election();
   one.look(0, 0);
   one.hear(2, empty(2));
   expect(one.chart.matches("looking.collecting")).toBe(true);
 
-  one.hear(3, vote(3, -1, 1, -1));
+  one.chart.send({ type: "MEMBER_HEARD", from: 3 as ServerId, showsHistory: false });
   expect(one.chart.matches("looking.finalizing")).toBe(true);
 });

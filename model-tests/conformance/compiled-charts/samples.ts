@@ -167,6 +167,7 @@ const election = samples(electionMachine, record({ self: server, quorum }), {
   }),
   MEMBERSHIP_CHANGED: record({ quorum }),
   APPOINTED: record({ vote }),
+  MEMBER_HEARD: record({ from: server, showsHistory: pick(false, true) }),
   CHANNEL_UP: record({ peer: server }),
   CHANNEL_DOWN: record({ peer: server }),
   EPOCH_ESTABLISHED: record({ epoch }),

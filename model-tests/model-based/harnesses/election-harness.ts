@@ -73,11 +73,17 @@ export function electionAlphabet(
           return [{ type, epoch: 2 } as EventObject];
         case "APPOINTED":
           return [vote(others[0] ?? self, 6, 0), ...emptyVotes].map((one) => ({ type, vote: one }));
-        case "HISTORY_SEEN":
-          return mayBeEmpty ? [{ type }] : [];
+        case "MEMBER_HEARD": {
+          const unheard = others.filter((id) => !context.heardFrom.includes(id as ServerId));
+          const events = [
+            ...unheard.map((from) => ({ type, from, showsHistory: false })),
+            ...others.slice(0, 1).map((from) => ({ type, from, showsHistory: true })),
+          ];
+          return mayBeEmpty ? events : [];
+        }
         case "NOTIFICATION":
-          // Any other vote would first cause HISTORY_SEEN.
-          if (mayBeEmpty) return others.flatMap(withoutHistory);
+          // Any other vote would first cause MEMBER_HEARD.
+          if (mayBeEmpty) return context.heardFrom.flatMap(withoutHistory);
           return [
             ...notificationsFor(variant, context),
             ...emptyVotes.map((one) => notification(one.leader, "LEADING", one)),
@@ -240,9 +246,11 @@ export class ElectionHarness extends RecordingHarness {
       case "EPOCH_ESTABLISHED":
         this.#election.role.established(event.epoch);
         return null;
-      case "HISTORY_SEEN":
-        this.#election.role.noteHistory(vote(this.#variant.self, 6, 0));
+      case "MEMBER_HEARD": {
+        const { from, showsHistory } = event;
+        this.#election.role.heard(from, showsHistory ? vote(from, 6, 0) : empty(from));
         return null;
+      }
       case "APPOINTED":
         this.#election.role.chart.send(event);
         return null;

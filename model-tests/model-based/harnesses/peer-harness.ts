@@ -4,7 +4,9 @@
  * learners (leader-side.ts), answers of the disk, timers, and sockets. The outputs are read from
  * the server's effects and from its trace.
  */
+
 import type { EventObject } from "xstate";
+import { isEmptyCandidate } from "../../../spec/election/counting.ts";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -458,8 +460,12 @@ export class PeerHarness extends RecordingHarness {
 
     if (chart.matches("settled")) return "the election has ended, and no other one has begun";
 
-    const { round, initialVote } = chart.context;
+    const { round, initialVote, hasSeenHistory } = chart.context;
     const { self } = this.#variant;
+    if (leader === self && hasSeenHistory && isEmptyCandidate(initialVote)) {
+      return "an empty server that has seen a history does not elect itself";
+    }
+
     const voters = this.#variant.voters.filter((id) => id !== self);
     const vote: Vote = {
       ...initialVote,

@@ -4,7 +4,7 @@
  * code runs only once for each pair of a state and an event.
  */
 
-import type { StateValueFrom } from "xstate";
+import { matchesState, type StateValue, type StateValueFrom } from "xstate";
 import {
   type ElectionContext,
   type ElectionEvent,
@@ -74,7 +74,7 @@ export class Voters {
       eventKey: JSON.stringify,
       step: (state, event) =>
         this.#run(contextOf(state).self, state, (role) => {
-          if (event.type === "NOTIFICATION") role.noteHistory(event.vote);
+          if (event.type === "NOTIFICATION") role.heard(event.from, event.vote);
           role.chart.send(event as ElectionEvent);
         }),
     });
@@ -223,13 +223,18 @@ function withoutDeadMemory(state: ChartState): ChartState {
   const settled = phaseOf(state) !== "looking";
   const { initialVote } = context;
 
-  // A settled server still reads in its initial vote whether it is empty.
-  const isEmpty = isEmptyCandidate(initialVote);
+  // Only a server that is still empty reads what it has heard of others, even after its election.
+  const isEstablished = matchesState("settled.established", state.value as StateValue);
+  const isEmpty = isEmptyCandidate(initialVote) && !isEstablished;
+  const hasSeenHistory = isEmpty && context.hasSeenHistory;
+
   const kept: ElectionContext = {
     ...context,
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
     waitedMs: 0,
     unreachable: [...context.unreachable].sort(),
+    hasSeenHistory,
+    heardFrom: isEmpty && !hasSeenHistory ? [...context.heardFrom].sort() : [],
     // The round in `initialVote` is always overwritten before it is read.
     initialVote: { ...(settled && !isEmpty ? context.proposal : initialVote), electionEpoch: 0 },
     ...(settled ? { ballots: {}, outOfElection: {} } : {}),

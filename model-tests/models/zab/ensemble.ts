@@ -127,6 +127,7 @@ const FAULTLESS_STEPS: readonly ActionKind[] = [
   "learner takes",
   "hear",
   "wait's end",
+  "out of reach",
 ];
 
 const LEADER = 0;

@@ -156,6 +156,7 @@ export const ACTION_KINDS = [
   "hear",
   "repeat",
   "wait's end",
+  "out of reach",
 ] as const;
 
 export type ActionKind = (typeof ACTION_KINDS)[number];

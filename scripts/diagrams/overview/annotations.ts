@@ -229,7 +229,6 @@ const ELECTION: Annotations = {
     "looking NOTIFICATION [quorumAgreesAfterVote]": "/ count it, and check again",
     "looking NOTIFICATION [voteOfThisRound]": "/ count it",
     "looking NOTIFICATION [senderFollowsEmptyServer]": "/ do not join it",
-    "looking NOTIFICATION [voterAbstains]": "/ do not wait for its vote",
     "looking NOTIFICATION [otherConfigurationHasLeader]": "(after a reconfig)",
     "looking NOTIFICATION [otherConfigurationUnconfirmed]": "/ ask that leader and its voters",
     "looking NOTIFICATION [countsOnlyInOtherConfiguration]": "/ remember it",
@@ -240,7 +239,7 @@ const ELECTION: Annotations = {
     "settled LOOK": "(the role has ended)",
     CHANNEL_DOWN: "/ expect no better vote from that server",
     CHANNEL_UP: "/ expect its vote again",
-    HISTORY_SEEN: "/ elect no empty server from now on",
+    MEMBER_HEARD: "/ if empty, note whether there is a history",
     MEMBERSHIP_CHANGED: "/ count by the new quorum",
   },
 };

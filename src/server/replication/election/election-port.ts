@@ -326,7 +326,7 @@ export class ElectionPort implements RoleNotifications {
       vote,
       voters: pastVoters ?? membership.quorum.voters,
     };
-    this.#options.role().noteHistory(vote);
+    this.#options.role().heard(from, vote);
     if (mayHaveReliedOn(config.serverId, past)) ensembleFound();
   }
 

@@ -62,13 +62,16 @@ export class ElectionRole implements RoleElection {
     return { state: this.#settledState(vote), vote };
   }
 
-  /** Looks for a history in the vote of a member, whether that vote counts or not. */
-  noteHistory(vote: Vote): void {
-    // Nearly every vote shows one, so the chart is told only while this server may be empty.
+  /** A member has sent this vote, which may or may not count. */
+  heard(from: ServerId, vote: Vote): void {
     const { chart } = this;
-    const mayBeEmpty = chart.matches("idle") || isEmptyCandidate(chart.context.initialVote);
-    const isNews = mayBeEmpty && !chart.context.hasSeenHistory;
-    if (isNews && showsHistory(vote)) chart.send({ type: "HISTORY_SEEN" });
+    const { initialVote, hasSeenHistory, heardFrom } = chart.context;
+    const mayBeEmpty = chart.matches("idle") || isEmptyCandidate(initialVote);
+    const isNews = !hasSeenHistory && (showsHistory(vote) || !heardFrom.includes(from));
+
+    if (mayBeEmpty && isNews) {
+      chart.send({ type: "MEMBER_HEARD", from, showsHistory: showsHistory(vote) });
+    }
   }
 
   /** Whether this server looks for a leader, and may not elect this candidate. */
