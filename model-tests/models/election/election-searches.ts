@@ -65,6 +65,9 @@ const ADDED: ElectionBounds = {
   epochs: 1,
 };
 
+/** An added server may miss the old one's own vote, and hear only whom that one follows. */
+const ADDED_AND_BREAK: ElectionBounds = { ...ADDED, breaks: 1, epochs: 0, rounds: 1 };
+
 /** A server may come back empty while votes still name its history. */
 const ADDED_AND_EMPTIED: ElectionBounds = {
   ...ADDED,
@@ -116,6 +119,7 @@ export const ELECTION_SEARCHES: readonly Search[] = [
   search("apart, new epoch", APART_NEW_EPOCH, [quorum, withoutOne, again, late]),
   search("observer", OBSERVER, [quorum, again, late]),
   search("added servers", ADDED, [quorum, withoutOne, again, late]),
+  search("added servers, break", ADDED_AND_BREAK, [quorum]),
   search("added servers, emptied disk", ADDED_AND_EMPTIED, [quorum, again]),
   search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
   search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {
