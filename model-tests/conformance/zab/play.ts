@@ -464,7 +464,13 @@ class Player {
   #appoint(id: number): void {
     // Any input begins a turn, at whose end the effects are performed.
     this.#peers[id - 1]!.input({ type: "LISTENING", port: "client" });
-    this.#election(id)!.send({ type: "APPOINTED", vote: this.#elected });
+    const election = this.#election(id)!;
+
+    // The peers get no votes, and an empty one would wait for them.
+    for (const from of election.context.quorum.voters) {
+      election.send({ type: "MEMBER_HEARD", from, showsHistory: false });
+    }
+    election.send({ type: "APPOINTED", vote: this.#elected });
     this.#settle();
   }
 

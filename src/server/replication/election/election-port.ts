@@ -316,7 +316,7 @@ export class ElectionPort implements RoleNotifications {
     }
   }
 
-  /** An empty server learns from votes whether its ensemble is new, and whether it is itself. */
+  /** An empty server learns from votes whether others have data, and if it has lost its own. */
   #reportEnsemble(from: ServerId, { vote, sender, pastVoters }: Notification): void {
     const { config, membership, ensembleFound } = this.#options;
     if (!membership.has(from)) return;
