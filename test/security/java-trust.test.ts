@@ -287,19 +287,22 @@ test.for([
 );
 
 test.for([
-  [4, "a CA in its chain has the extension 1.2.3.4"],
-  [3, TRUSTED],
+  ["has an unknown critical extension", 4, "has the extension 1.2.3.4"],
+  ["is signed with SHA-1", 4, "is too weak"],
+  ["has an RSA key of 1024 bits", 4, "key has 1024 bits"],
+  ["has expired", 4, "CERT_HAS_EXPIRED"],
+  ["has an unknown critical extension", 2, TRUSTED],
 ] as const)(
-  "a faulty root above a trusted CA with a namesake, and %i certificates presented: %s",
-  async ([presented, verdict]) => {
+  "above a trusted CA with a namesake, a CA %s, and %i certificates are presented: %s",
+  async ([oddity, presented, verdict]) => {
     const chain = buildChain({
       ...CORRECT,
       intermediates: 2,
-      trustedDepth: 2,
+      trustedDepth: 1,
       hasKeyIds: false,
       namesake: "first",
       presented,
-      oddities: [[3, "has an unknown critical extension"]],
+      oddities: [[2, oddity]],
     });
     expect(await ourVerdict(chain, "client")).toContain(verdict);
   },

@@ -63,11 +63,8 @@ export function pathRefusal(
     const hasIssuer = anchors.length > 0 || (next !== undefined && hasSigned(next, certificate));
     if (!hasIssuer) return unknownIssuer;
 
-    const refusal =
-      weakSignature(certificate) ??
-      dateRefusal(certificate) ??
-      usageRefusal(certificate, depth, peer);
-    if (refusal !== null) return depth === 0 ? refusal : ofAuthority(certificate, refusal);
+    const refusal = ownFault(certificate, depth, peer);
+    if (refusal !== null) return refusal;
     if (anchors.length === 0) continue;
 
     // As in Java, the dates and the signature of a trusted authority do not matter.
@@ -87,6 +84,19 @@ export function pathRefusal(
   }
 
   return unknownIssuer;
+}
+
+/** What is wrong with a certificate at this depth of a chain, whoever has signed it. */
+export function ownFault(
+  certificate: X509Certificate,
+  depth: number,
+  peer: TlsRole,
+): string | null {
+  const refusal =
+    weakSignature(certificate) ??
+    dateRefusal(certificate) ??
+    usageRefusal(certificate, depth, peer);
+  return refusal === null || depth === 0 ? refusal : ofAuthority(certificate, refusal);
 }
 
 /**

@@ -8,7 +8,7 @@
 import type { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, SecureContextOptions, TLSSocket } from "node:tls";
 import { DerTag, derChild, derChildren, readDer } from "../../server/auth/der.ts";
-import { pathRefusal, signedPath } from "./certificate-path.ts";
+import { ownFault, pathRefusal, signedPath } from "./certificate-path.ts";
 import { stricterRefusal } from "./stricter-rules.ts";
 import {
   dateRefusal,
@@ -104,9 +104,9 @@ function secondAttempt(
   if (refusal !== null || MAY_BE_OVERRULED.includes(error)) return refusal;
 
   // OpenSSL does not stop at an authority that a stand-in hides, so the fault may lie above it.
-  // Node has no name for the error about an unknown critical extension.
-  const above = error === "UNSPECIFIED" ? stricterRefusal(chain.map(({ raw }) => raw)) : null;
-  return above ?? inWords(error);
+  // Node has no name for many such errors, as for a weak key or an unknown critical extension.
+  const faults = error === "UNSPECIFIED" ? chain.map((one, at) => ownFault(one, at, peer)) : [];
+  return faults.find((fault) => fault !== null) ?? inWords(error);
 }
 
 function signedPathRefusal(path: readonly Buffer[] | null): string | null {
