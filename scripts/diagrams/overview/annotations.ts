@@ -206,7 +206,7 @@ const ELECTION: Annotations = {
     "settled.awaitingEpoch",
     "settled.established",
   ],
-  described: ["finalizing", "awaitingEpoch"],
+  described: ["finalizing"],
   effects: { "notification.broadcast": "send its vote to all" },
   asRows: [
     "looking NOTIFICATION [voteOfNewerRound]",
@@ -239,6 +239,7 @@ const ELECTION: Annotations = {
     "settled LOOK": "(the role has ended)",
     CHANNEL_DOWN: "/ expect no better vote from that server",
     CHANNEL_UP: "/ expect its vote again",
+    MEMBER_HEARD: "/ note if it has a history",
     MEMBERSHIP_CHANGED: "/ count by the new quorum",
   },
 };
