@@ -327,18 +327,21 @@ class Player {
     // A leader would yield to a learner with a more recent history, unless it is established.
     if (isMoreRecent(vote, this.#elected)) await this.#decide(DECISIONS.length);
 
+    // Settled servers name their new epoch. A learner with a history would refuse an empty leader.
+    const peerEpoch = Math.max(
+      this.#elected.peerEpoch,
+      ...REGULARS.map((id) => this.#peers[id - 1]!.server!.member.peer.context.currentEpoch),
+    ) as Epoch;
+    const settledVote = { ...this.#elected, peerEpoch };
+
     if (leader === SERVER) {
-      this.#appoint(STRAGGLER);
+      this.#appoint(STRAGGLER, settledVote);
     } else {
-      const peerEpoch = Math.max(
-        this.#elected.peerEpoch,
-        this.#peers[leader - 1]!.server!.member.peer.context.currentEpoch,
-      ) as Epoch;
       this.#network.answer(
         new Map(
           REGULARS.map((id): [number, PeerState] => [id, id === leader ? "LEADING" : "FOLLOWING"]),
         ),
-        { ...this.#elected, peerEpoch },
+        settledVote,
       );
     }
 
@@ -461,7 +464,7 @@ class Player {
   }
 
   /** Ends a peer's election with the leader that the path has chosen. */
-  #appoint(id: number): void {
+  #appoint(id: number, vote: Vote = this.#elected): void {
     // Any input begins a turn, at whose end the effects are performed.
     this.#peers[id - 1]!.input({ type: "LISTENING", port: "client" });
     const election = this.#election(id)!;
@@ -470,7 +473,7 @@ class Player {
     for (const from of election.context.quorum.voters) {
       election.send({ type: "MEMBER_HEARD", from, showsHistory: false });
     }
-    election.send({ type: "APPOINTED", vote: this.#elected });
+    election.send({ type: "APPOINTED", vote });
     this.#settle();
   }
 
