@@ -239,6 +239,22 @@ test("added servers wait while the old one loads its data", async () => {
   await expectAllToServe(ensemble, "/node");
 });
 
+test.for([0, 30_000, 60_000, 75_000])(
+  "new servers that start %i ms apart wait only a minute for a silent voter",
+  async (apartMs) => {
+    const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
+    const [silent, late, early] = ensemble.servers as [SimServer, SimServer, SimServer];
+    silent.start();
+    silent.isDiskStalled = true;
+    early.start();
+    await ensemble.run(apartMs);
+
+    late.start();
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 55_000)).toBe(false);
+    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length === 2, 15_000)).toBe(true);
+  },
+);
+
 test("added servers show read-only clients no empty tree once they have heard of data", async () => {
   const { ensemble, old, added } = await beforeGrowth(1, 3, 7, "readonlymode.enabled=true");
   stop(...old);

@@ -74,7 +74,10 @@ export interface ElectionContext extends ElectionInput {
   /** The time until this server repeats its vote. It doubles with each repetition. */
   readonly resendIntervalMs: number;
 
-  /** The sum of these intervals in this election so far. */
+  /**
+   * The sum of these intervals since this server's start. If each election counted anew, servers
+   * that have started at different times would seldom be done with waiting at the same time.
+   */
   readonly waitedMs: number;
 }
 

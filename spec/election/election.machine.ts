@@ -320,7 +320,6 @@ export const electionMachine = setup({
             // lost.
             outOfElection: {},
             resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
-            waitedMs: 0,
           };
         }),
         "channels.connect",
