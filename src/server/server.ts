@@ -20,6 +20,7 @@ import type {
   Effects,
   Input,
   ListenPort,
+  SocketClosed,
   SocketId,
   SocketInput,
 } from "../common/io/inputs-and-effects.ts";
@@ -321,7 +322,7 @@ export class Server implements OperatedServer {
       case "SOCKET_DRAINED":
         return this.#drained(input.socket, effects);
       case "SOCKET_CLOSED":
-        return this.#closed(input.socket, input.error, effects);
+        return this.#closed(input, effects);
       case "TIMER":
         return this.#timers.fire(input.id);
       case "STARTED":
@@ -466,14 +467,15 @@ export class Server implements OperatedServer {
     }
   }
 
-  #closed(socket: SocketId, error: string | undefined, effects: Effects): void {
+  #closed(input: SocketClosed, effects: Effects): void {
+    const { socket } = input;
     const owner = this.#owners.get(socket);
     this.#owners.delete(socket);
 
     if (owner === "client") {
       this.service.closed(socket, effects);
     } else if (owner !== undefined) {
-      this.member.closed(socket, owner, error);
+      this.member.closed(input, owner);
     }
   }
 

@@ -11,7 +11,7 @@ import { Authority, openssl } from "../../harness/processes/certificates.ts";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
 import type { ServerProcess } from "../../harness/processes/server-process.ts";
-import { until } from "../../harness/processes/until.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import { connect } from "../../src/client/index.ts";
 
 /**
@@ -133,6 +133,24 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
       expect(await second.mode()).toBeNull();
     },
   );
+
+  test("wait for a frozen voter while they are empty, although its handshake times out", async () => {
+    const settings = [...stores(), "sslQuorum=true"];
+    await using ensemble = await startEnsemble({ servers: 3, settings, start: false });
+    const [frozen, ...added] = ensemble.servers as [ServerProcess, ...ServerProcess[]];
+    frozen.start();
+    await until("its recovery", () => frozen.log.includes("REPLAYED"));
+    await sleep(1000);
+    frozen.pause();
+
+    for (const server of added) server.start();
+    await until("the timeouts", () => added.every(({ log }) => log.includes("no response within")));
+    await sleep(3000);
+    expect(await Promise.all(added.map((server) => server.mode()))).toEqual([null, null]);
+
+    frozen.resume();
+    await ensemble.serves();
+  });
 
   test("refuse plain connections and connections without a trusted certificate", async () => {
     const unknown = new Authority(directory, "unknown").issue("foreign", "/CN=foreign", {

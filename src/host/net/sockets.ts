@@ -28,6 +28,7 @@ import {
   type OnAccepted,
   plain,
   plainAddress,
+  SilentPeerError,
   type Transports,
   tcpSocketOf,
 } from "./transport.ts";
@@ -98,7 +99,7 @@ interface HostSocket extends Duplex {
   /** The TCP or TLS connection. For a WebSocket, that is not the stream itself. */
   carrier: Socket;
   /** The error that closed the socket. */
-  failure: string | undefined;
+  failure: NodeJS.ErrnoException | undefined;
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
@@ -155,14 +156,15 @@ export class Sockets {
     };
 
     this.#onClose = function () {
-      const { hostId: socket, failure: error } = this;
+      const { hostId: socket, failure } = this;
       sockets.delete(socket);
       options.lateHeartbeats?.closed(this);
-      deliver(
-        error === undefined
-          ? { type: "SOCKET_CLOSED", socket }
-          : { type: "SOCKET_CLOSED", socket, error },
-      );
+      deliver({
+        type: "SOCKET_CLOSED",
+        socket,
+        ...(failure !== undefined && { error: describe(failure) }),
+        ...(failure instanceof SilentPeerError && { isPeerSilent: true }),
+      });
     };
   }
 
@@ -319,10 +321,10 @@ export class Sockets {
     };
     const socket = this.#options.transports[to].connect(host, port, ready, this.#onData);
 
-    const cancelTimer = setLongTimeout(
-      () => socket.destroy(new Error(`no response within ${timeoutMs} ms`)),
-      timeoutMs,
-    );
+    const cancelTimer = setLongTimeout(() => {
+      const message = `no response within ${timeoutMs} ms`;
+      socket.destroy(socket.connecting ? new Error(message) : new SilentPeerError(message));
+    }, timeoutMs);
     socket.once("close", cancelTimer);
 
     descriptorBudget.opened(socket);
@@ -575,7 +577,7 @@ function endUnlessPaused(socket: Duplex): void {
 }
 
 function recordFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
-  if (cause !== DISCARDED) (this as HostSocket).failure = describe(cause);
+  if (cause !== DISCARDED) (this as HostSocket).failure = cause;
 }
 
 const NOTHING = Buffer.alloc(0);

@@ -14,7 +14,7 @@ import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
+import type { Effects, ListenPort, SocketClosed } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, typeOfEntry } from "../../common/protocol/txn.ts";
@@ -391,12 +391,11 @@ export class EnsembleMember {
 
   /** A connection has ended, or could not be opened. */
   closed(
-    socket: number,
+    { socket, error, isPeerSilent }: SocketClosed,
     owner: "election" | "leader" | "learner",
-    error: string | undefined,
   ): void {
     if (owner === "election") {
-      this.#electionPort.channels.closed(socket);
+      this.#electionPort.channels.closed(socket, { isPeerSilent: isPeerSilent === true });
     } else if (owner === "learner") {
       this.#earlyLearners.closed(socket);
       this.learnerMaster?.handler(socket)?.closed(error ?? "the learner closed its connection");

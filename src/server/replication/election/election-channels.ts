@@ -125,6 +125,15 @@ interface IncomingConnection {
 
 type Connection = OutgoingConnection | IncomingConnection;
 
+/** How a connection has ended. */
+interface Ending {
+  /**
+   * The peer accepted it, but did not answer TLS or the login. Such a peer is not reported as down:
+   * it may be frozen, and empty servers must wait for its vote.
+   */
+  readonly isPeerSilent: boolean;
+}
+
 /**
  * Maximum number of messages per second from a peer; an election takes a few dozen. Each message is
  * answered, so a peer that sends without reading could otherwise fill this server's memory.
@@ -466,7 +475,7 @@ export class ElectionChannels {
   }
 
   /** A connection has ended, or could not be opened. */
-  closed(socket: number): void {
+  closed(socket: number, ending: Ending = { isPeerSilent: false }): void {
     const connection = this.#sockets.get(socket);
     if (connection === undefined) return;
 
@@ -474,11 +483,11 @@ export class ElectionChannels {
     const { peer } = connection;
     if (peer === null) return;
 
-    if (this.#connecting.get(peer) === socket) this.#connectFailed(peer, connection);
-    if (this.#channels.get(peer) === socket) this.#channelEnded(peer);
+    if (this.#connecting.get(peer) === socket) this.#connectFailed(peer, connection, ending);
+    if (this.#channels.get(peer) === socket) this.#channelEnded(peer, ending);
   }
 
-  #connectFailed(peer: ServerId, connection: Connection): void {
+  #connectFailed(peer: ServerId, connection: Connection, { isPeerSilent }: Ending): void {
     this.#connecting.delete(peer);
     this.#options.failed(peer);
     if (this.#channels.has(peer)) return;
@@ -486,14 +495,14 @@ export class ElectionChannels {
     // The peer counts as down only when none of its addresses is left.
     if (connection.kind === "outgoing" && connection.untried > 0) {
       this.#dial(peer, connection.untried - 1);
-    } else {
+    } else if (!isPeerSilent) {
       this.#options.down(peer);
     }
   }
 
-  #channelEnded(peer: ServerId): void {
+  #channelEnded(peer: ServerId, { isPeerSilent }: Ending): void {
     this.#channels.delete(peer);
-    this.#options.down(peer);
+    if (!isPeerSilent) this.#options.down(peer);
 
     // If only the network failed, the last notification may be lost. A new channel sends it again.
     if (this.#self > peer) this.#reopen(peer);
