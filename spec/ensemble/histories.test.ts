@@ -12,6 +12,7 @@ import {
   originOf,
   type Sender,
   withOrigin,
+  wouldEraseStandaloneHistory,
 } from "./histories.ts";
 import type { Finding, Lineage, Period, Writer } from "./lineage.ts";
 
@@ -210,4 +211,20 @@ test.for<[Origin, lastZxid: number, changedUpTo: number, hasNothing: boolean]>([
 
 test("only all voters together are a whole ensemble", () => {
   expect([2, 3].map((servers) => isWholeEnsemble(servers, [1, 2, 3]))).toEqual([false, true]);
+});
+
+const FIRST_EPOCH = 2 ** 32;
+const STARTED_EMPTY = [period("leader", FIRST_EPOCH + 1, FIRST_EPOCH + 9)];
+
+test.for([
+  ["has no txn", [], 5, true],
+  ["started empty", STARTED_EMPTY, 5, true],
+  ["started from Apache's empty snapshot", [period("unknown", 0, 0), ...STARTED_EMPTY], 5, true],
+  ["grew from a standalone server", [period("standalone", 1, 5), ...STARTED_EMPTY], 5, false],
+  ["does not know how it started", [period("unknown", 0, FIRST_EPOCH + 9)], 5, false],
+  ["meets an empty learner", STARTED_EMPTY, 0, false],
+  ["meets a learner that has lost its data", STARTED_EMPTY, -1, false],
+  ["meets a learner with a txn that was never committed", [], FIRST_EPOCH + 1, false],
+] as const)("whether a leader that %s rejects Apache's server", ([, periods, zxid, expected]) => {
+  expect(wouldEraseStandaloneHistory(lineage(periods), zxid as Zxid)).toBe(expected);
 });

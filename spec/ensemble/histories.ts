@@ -158,6 +158,16 @@ export function mayKeepHistory(
   return plan === "DIFF" ? match(own, theirs) : areSame(own, theirs) && !isAlone(own);
 }
 
+/**
+ * Whether the leader must turn away one of Apache's learners, which gives up any history when it is
+ * told to. Only a standalone server writes txns of the epoch 0, so they were acknowledged. A leader
+ * without any of them belongs to an ensemble that has started empty.
+ */
+export function wouldEraseStandaloneHistory(leader: Lineage, learnerZxid: Zxid): boolean {
+  const wasStandalone = learnerZxid > 0 && epochOf(learnerZxid) === 0;
+  return wasStandalone && lastUpTo(leader, learnerZxid) === ZERO_ZXID;
+}
+
 // ---- the learner decides whether it gives up its history
 
 /** What a leader, or a follower that serves observers, says of itself with a TRUNC or SNAP. */

@@ -1,4 +1,5 @@
 /** One Zoetrope server in an ensemble with two Apache servers: same protocols, same data. */
+import { rmSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
@@ -10,6 +11,41 @@ import { connect } from "./one-session.ts";
 describe.skipIf(apacheClassPath === null)(
   `beside Apache ZooKeeper${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   () => {
+    test("an ensemble that has started empty does not erase Apache's standalone server", async () => {
+      await using ensemble = await startEnsemble({
+        servers: 3,
+        kind: ["apache", "zoetrope", "zoetrope"],
+        start: false,
+      });
+      const old = ensemble.server(1);
+      const added = ensemble.servers.slice(1);
+      old.configure((zooCfg) => zooCfg.replace(/^server\./gm, "#server."));
+      old.start();
+      await old.serves();
+      {
+        await using zk = connect(old.address);
+        await zk.create("/precious");
+      }
+      await old.stop();
+
+      for (const server of added) server.start();
+      const leader = await ensemble.leader();
+      old.configure((zooCfg) => zooCfg.replaceAll("#server.", "server."));
+      old.start();
+      await until("the refusal", () => leader.log.includes("HISTORY_AT_STAKE"));
+      expect(await old.mode()).toBeNull();
+
+      // This is what the leader's message advises.
+      await ensemble.stopAll();
+      for (const { filesDir } of added) rmSync(filesDir, { recursive: true });
+      for (const server of ensemble.servers.slice(0, 2)) server.start();
+      await old.serves();
+      ensemble.server(3).start();
+      await ensemble.serves();
+      await using zk = connect(ensemble.server(3).address);
+      expect(await zk.exists("/precious")).not.toBeNull();
+    });
+
     test("a Zoetrope follower joins, serves, forwards writes, and continues after the leader's death", async () => {
       // With equal histories, the server with the highest id wins, which is Apache's.
       await using ensemble = await startEnsemble({

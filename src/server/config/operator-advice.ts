@@ -267,3 +267,16 @@ export const ADVICE_FOR_EMPTY_SERVER =
   "never run again, continue without the writes that only they have: stop all servers, run " +
   "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, create a file " +
   "named `initialize` in the dataDir of each empty server, and start them.";
+
+/** A leader turns away one of Apache's servers, whose standalone history it would erase. */
+export function standaloneHistoryAtStake(sid: ServerId, lastZxid: Zxid): LogMessage {
+  return {
+    level: "error",
+    message:
+      `Server ${sid} runs Apache ZooKeeper, and wrote up to ${formatZxid(lastZxid)} as a ` +
+      "standalone server. This ensemble has none of that data, and joining would delete it, so " +
+      "that server is rejected. If you need its data, stop all servers, empty the directories " +
+      `of the others, and start server ${sid} first. If not, stop it and empty its directories.`,
+    data: { code: "HISTORY_AT_STAKE", sid },
+  };
+}

@@ -6,7 +6,10 @@
  *
  * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
-import { mayKeepHistory } from "../../../../spec/ensemble/histories.ts";
+import {
+  mayKeepHistory,
+  wouldEraseStandaloneHistory,
+} from "../../../../spec/ensemble/histories.ts";
 import {
   type Finding,
   findingOf,
@@ -19,6 +22,7 @@ import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { encodeSender, txnIdOfEntry } from "../../../common/protocol/lineage-text.ts";
+import { standaloneHistoryAtStake } from "../../config/operator-advice.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../services/peer-chart.ts";
@@ -228,7 +232,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
   /** Sends the learner what it lacks after `learnerZxid`, and then live packets. */
   sendHistory(handler: LearnerHandler, learnerZxid: Zxid): void {
-    const { state, charts } = this.services;
+    const { state, charts, history, logger } = this.services;
     const learner = this.#learners.get(handler.link.socket);
     assert(
       learner?.sender === null,
@@ -237,6 +241,12 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
     // Only Apache's learners say nothing about the id of their ensemble.
     const isApache = handler.identity === undefined;
+
+    if (isApache && history !== null && wouldEraseStandaloneHistory(history.lineage, learnerZxid)) {
+      logger(standaloneHistoryAtStake(handler.sid, learnerZxid));
+      handler.refuse("it has data that this ensemble lacks");
+      return;
+    }
 
     learner.sender = new HistorySender(handler.link, {
       committedLog: state.committedLog,
