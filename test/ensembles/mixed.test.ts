@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
-import { until } from "../../harness/processes/until.ts";
+import { sleep, until } from "../../harness/processes/until.ts";
 import type { WatchedEvent } from "../../src/client/index.ts";
 import { SYNC_QUESTION } from "../../src/common/protocol/confirmed-sync.ts";
 import { connect } from "./one-session.ts";
@@ -33,7 +33,9 @@ describe.skipIf(apacheClassPath === null)(
       old.configure((zooCfg) => zooCfg.replaceAll("#server.", "server."));
       old.start();
       await until("the refusal", () => leader.log.includes("HISTORY_AT_STAKE"));
+      await sleep(1000);
       expect(await old.mode()).toBeNull();
+      expect(leader.log.match(/HISTORY_AT_STAKE/g)).toHaveLength(1);
 
       // This is what the leader's message advises.
       await ensemble.stopAll();

@@ -243,8 +243,8 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     const isApache = handler.identity === undefined;
 
     if (isApache && history !== null && wouldEraseStandaloneHistory(history.lineage, learnerZxid)) {
+      // The link stays open until initLimit, because Apache's server retries without a pause.
       logger(standaloneHistoryAtStake(handler.sid, learnerZxid));
-      handler.refuse("it has data that this ensemble lacks");
       return;
     }
 
