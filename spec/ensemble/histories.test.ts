@@ -12,7 +12,7 @@ import {
   originOf,
   type Sender,
   withOrigin,
-  wouldEraseStandaloneHistory,
+  wouldEraseOtherHistory,
 } from "./histories.ts";
 import type { Finding, Lineage, Period, Writer } from "./lineage.ts";
 
@@ -214,6 +214,7 @@ test("only all voters together are a whole ensemble", () => {
 });
 
 const FIRST_EPOCH = 2 ** 32;
+const LAST_PROPOSED = (2 * FIRST_EPOCH + 3) as Zxid;
 const STARTED_EMPTY = [period("leader", FIRST_EPOCH + 1, FIRST_EPOCH + 9)];
 
 test.for([
@@ -225,6 +226,8 @@ test.for([
   ["meets an empty learner", STARTED_EMPTY, 0, false],
   ["meets a learner that has lost its data", STARTED_EMPTY, -1, false],
   ["meets a learner with a txn that was never committed", [], FIRST_EPOCH + 1, false],
+  ["meets a learner with its last proposal", STARTED_EMPTY, LAST_PROPOSED, false],
+  ["meets a learner with more of its epoch than it proposed", [], LAST_PROPOSED + 1, true],
 ] as const)("whether a leader that %s rejects Apache's server", ([, periods, zxid, expected]) => {
-  expect(wouldEraseStandaloneHistory(lineage(periods), zxid as Zxid)).toBe(expected);
+  expect(wouldEraseOtherHistory(lineage(periods), LAST_PROPOSED, zxid as Zxid)).toBe(expected);
 });

@@ -160,10 +160,18 @@ export function mayKeepHistory(
 
 /**
  * Whether the leader must turn away one of Apache's learners, which gives up any history when it is
- * told to. Only a standalone server writes txns of the epoch 0, so they were acknowledged. A leader
- * without any of them belongs to an ensemble that has started empty.
+ * told to. Its last zxid can show in two ways that this ensemble has started without it.
+ * @param lastProposed the last zxid of the leader's epoch so far; null at an observer master
  */
-export function wouldEraseStandaloneHistory(leader: Lineage, learnerZxid: Zxid): boolean {
+export function wouldEraseOtherHistory(
+  leader: Lineage,
+  lastProposed: Zxid | null,
+  learnerZxid: Zxid,
+): boolean {
+  // Another leader has had the same epoch.
+  if (lastProposed !== null && learnerZxid > lastProposed) return true;
+
+  // Only a standalone server writes txns of the epoch 0, so they were acknowledged.
   const wasStandalone = learnerZxid > 0 && epochOf(learnerZxid) === 0;
   return wasStandalone && lastUpTo(leader, learnerZxid) === ZERO_ZXID;
 }

@@ -1,5 +1,4 @@
 /** One Zoetrope server in an ensemble with two Apache servers: same protocols, same data. */
-import { rmSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
 import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
@@ -11,15 +10,19 @@ import { connect } from "./one-session.ts";
 describe.skipIf(apacheClassPath === null)(
   `beside Apache ZooKeeper${unless(apacheClassPath !== null, "Apache ZooKeeper")}`,
   () => {
-    test("an ensemble that has started empty does not erase Apache's standalone server", async () => {
+    test.for([
+      ["standalone server", /^server\./gm, "standaloneEnabled=true"],
+      ["ensemble of one", /^server\.(?!1=)/gm, "standaloneEnabled=false"],
+    ] as const)("an ensemble that started empty spares Apache's %s", async ([, absent, mode]) => {
       await using ensemble = await startEnsemble({
         servers: 3,
         kind: ["apache", "zoetrope", "zoetrope"],
+        settings: [mode],
         start: false,
       });
       const old = ensemble.server(1);
       const added = ensemble.servers.slice(1);
-      old.configure((zooCfg) => zooCfg.replace(/^server\./gm, "#server."));
+      old.configure((zooCfg) => zooCfg.replace(absent, "#server."));
       old.start();
       await old.serves();
       {
@@ -39,12 +42,10 @@ describe.skipIf(apacheClassPath === null)(
 
       // This is what the leader's message advises.
       await ensemble.stopAll();
-      for (const { filesDir } of added) rmSync(filesDir, { recursive: true });
-      for (const server of ensemble.servers.slice(0, 2)) server.start();
+      old.configure((zooCfg) => zooCfg.replace(absent, "#server."));
+      old.start();
       await old.serves();
-      ensemble.server(3).start();
-      await ensemble.serves();
-      await using zk = connect(ensemble.server(3).address);
+      await using zk = connect(old.address);
       expect(await zk.exists("/precious")).not.toBeNull();
     });
 

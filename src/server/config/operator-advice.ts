@@ -268,15 +268,16 @@ export const ADVICE_FOR_EMPTY_SERVER =
   "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, create a file " +
   "named `initialize` in the dataDir of each empty server, and start them.";
 
-/** A leader turns away one of Apache's servers, whose standalone history it would erase. */
-export function standaloneHistoryAtStake(sid: ServerId, lastZxid: Zxid): LogMessage {
+/** A leader turns away one of Apache's servers, whose history it would erase. */
+export function apacheHistoryAtStake(sid: ServerId, lastZxid: Zxid): LogMessage {
   return {
     level: "error",
     message:
-      `Server ${sid} runs Apache ZooKeeper, and wrote up to ${formatZxid(lastZxid)} as a ` +
-      "standalone server. This ensemble has none of that data, and joining would delete it, so " +
-      "that server is rejected. If you need its data, stop all servers, empty the directories " +
-      `of the others, and start server ${sid} first. If not, stop it and empty its directories.`,
+      `Server ${sid} runs Apache ZooKeeper, and has data up to ${formatZxid(lastZxid)} that was ` +
+      "written outside this ensemble. Joining would delete it, so that server is rejected. If " +
+      "you need its data, stop all servers, and start the old ones with their former zoo.cfg. " +
+      "Empty the directories of the added ones, which drops their writes, and add them again one " +
+      "at a time. If you do not need its data, stop that server and empty its directories.",
     data: { code: "HISTORY_AT_STAKE", sid },
   };
 }

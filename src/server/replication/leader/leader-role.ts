@@ -355,6 +355,11 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     });
   }
 
+  protected get lastProposed(): Zxid {
+    const epochStart = makeZxid(this.chart.context.newEpoch, 0);
+    return Math.max(this.broadcast?.lastProposed ?? epochStart, epochStart) as Zxid;
+  }
+
   get floorMs(): number | undefined {
     return this.services.floor?.remainingMs(this.chart.context.newEpoch);
   }

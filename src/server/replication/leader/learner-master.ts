@@ -6,10 +6,7 @@
  *
  * "Live packets" are the new proposals and commits that a learner gets after that history.
  */
-import {
-  mayKeepHistory,
-  wouldEraseStandaloneHistory,
-} from "../../../../spec/ensemble/histories.ts";
+import { mayKeepHistory, wouldEraseOtherHistory } from "../../../../spec/ensemble/histories.ts";
 import {
   type Finding,
   findingOf,
@@ -22,7 +19,7 @@ import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { encodeSender, txnIdOfEntry } from "../../../common/protocol/lineage-text.ts";
-import { standaloneHistoryAtStake } from "../../config/operator-advice.ts";
+import { apacheHistoryAtStake } from "../../config/operator-advice.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { PeerChart, PeerFunctions } from "../services/peer-chart.ts";
@@ -89,6 +86,9 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
   /** Whether a learner may have committed txns that this server has not applied yet. */
   abstract get mayLag(): boolean;
+
+  /** The last zxid of this epoch so far; null if another server assigns them. */
+  protected abstract get lastProposed(): Zxid | null;
 
   abstract get hot(): HotFunctions<PeerFunctions<LearnerHandler>>;
   abstract joined(handler: LearnerHandler, acceptedEpoch: Epoch): void;
@@ -242,9 +242,13 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     // Only Apache's learners say nothing about the id of their ensemble.
     const isApache = handler.identity === undefined;
 
-    if (isApache && history !== null && wouldEraseStandaloneHistory(history.lineage, learnerZxid)) {
+    if (
+      isApache &&
+      history !== null &&
+      wouldEraseOtherHistory(history.lineage, this.lastProposed, learnerZxid)
+    ) {
       // The link stays open until initLimit, because Apache's server retries without a pause.
-      logger(standaloneHistoryAtStake(handler.sid, learnerZxid));
+      logger(apacheHistoryAtStake(handler.sid, learnerZxid));
       return;
     }
 

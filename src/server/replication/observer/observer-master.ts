@@ -101,6 +101,10 @@ export class ObserverMaster extends LearnerMaster {
     return true;
   }
 
+  protected get lastProposed(): null {
+    return null;
+  }
+
   override get configText(): string {
     return this.#follower.leadersConfigText;
   }
