@@ -42,7 +42,7 @@ test("a check of test files takes a shard and a seed, and refuses other options"
   const some = await check("storage", "--shard=2/100", "--seed=3", "-t", "SEED=4 HOSTILE");
 
   // Tests get at least an eighth of their seeds.
-  expect(some.all).toMatch(/Tests +3 passed \| 49 skipped/);
+  expect(some.all).toMatch(/Tests +3 passed \| 86 skipped/);
   expect(some.exitCode).toBe(0);
 
   expect(await check("storage", "--no-such-option")).toMatchObject({
