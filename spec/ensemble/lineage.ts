@@ -41,6 +41,9 @@ export interface Lineage {
   readonly lastTxnId: string | null;
 }
 
+/** That of an empty history. */
+export const NO_LINEAGE: Lineage = { periods: [], lastChange: ZERO_ZXID, lastTxnId: null };
+
 /** A lineage forgets older periods, which then match nothing. */
 export const MAX_PERIODS = 1000;
 

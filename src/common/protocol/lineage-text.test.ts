@@ -25,13 +25,12 @@ test("what a leader says of itself arrives unchanged", () => {
   expect(decodeSender(encodeSender(SENDER), LAST)).toEqual(SENDER);
 });
 
-test("Apache's servers and earlier versions say nothing", () => {
-  expect(decodeSender(null, LAST)).toBeNull();
-  expect(decodeSender(Buffer.alloc(9, 0xff), LAST)).toBeNull();
+test("a packet without a lineage is rejected", () => {
+  expect(() => decodeSender(null, LAST)).toThrow("is missing");
 });
 
 test("a lineage that does not end at the packet's zxid is corrupt", () => {
-  expect(() => decodeSender(encodeSender(SENDER), 9 as Zxid)).toThrow("is corrupt");
+  expect(() => decodeSender(encodeSender(SENDER), 9 as Zxid)).toThrow("corrupt");
 });
 
 test("after any change of a byte, the data is rejected or still names a lineage", async () => {
@@ -43,7 +42,7 @@ test("after any change of a byte, the data is rejected or still names a lineage"
       const data = Buffer.from(original);
       data[at] = value;
       try {
-        expect(decodeSender(data, LAST)?.lineage.periods.at(-1)?.last).toBe(LAST);
+        expect(decodeSender(data, LAST).lineage.periods.at(-1)?.last).toBe(LAST);
       } catch (error) {
         if (!(error instanceof JuteError)) throw error;
       }

@@ -5,7 +5,7 @@
  *     WRITER FIRST LAST ID
  *     end LAST_CHANGE LAST_TXN_ID
  *
- * Apache ZooKeeper and earlier versions of Zoetrope ignore it in both places.
+ * Apache ZooKeeper ignores it in both places.
  */
 import type { Sender } from "../../../spec/ensemble/histories.ts";
 import {
@@ -77,12 +77,12 @@ export function lineageLine(lineage: Lineage): string {
 }
 
 /**
- * Parses the `lineageLine` in a text; null if there is none.
- * @throws JuteError if it is corrupt
+ * Parses the `lineageLine` in a text.
+ * @throws JuteError if it is missing or corrupt
  */
-export function lineageIn(text: string): Lineage | null {
-  const [, value] = /\n#lineage=([^\n]*)/.exec(text) ?? [];
-  return value === undefined ? null : (parseLineage(value.split(",")) ?? corrupt());
+export function lineageIn(text: string): Lineage {
+  const [, value = ""] = /\n#lineage=([^\n]*)/.exec(text) ?? [];
+  return parseLineage(value.split(",")) ?? corrupt();
 }
 
 /** The data of TRUNC and SNAP, for a learner that has named its own lineage. */
@@ -97,16 +97,14 @@ export function encodeSender({ lineage, finding, isEstablished, mayLag }: Sender
 
 /**
  * @param zxid that of the packet, at which the sender's lineage must end
- * @returns null if the sender is Apache's, or of an earlier version
  * @throws JuteError if the data is corrupt
  */
-export function decodeSender(data: Buffer | null, zxid: Zxid): Sender | null {
+export function decodeSender(data: Buffer | null, zxid: Zxid): Sender {
   const text = data?.toString("latin1") ?? "";
   const lineage = lineageIn(text);
   const [, finding, standing, progress] = SENDER_LINE.exec(text) ?? [];
-  if (lineage === null && finding === undefined) return null;
 
-  const endsAtPacket = lineage !== null && (lineage.periods.at(-1)?.last ?? 0) === zxid;
+  const endsAtPacket = (lineage.periods.at(-1)?.last ?? 0) === zxid;
   if (!endsAtPacket || finding === undefined) return corrupt();
 
   return {
@@ -118,6 +116,7 @@ export function decodeSender(data: Buffer | null, zxid: Zxid): Sender | null {
 }
 
 function corrupt(): never {
-  const message = "The lineage, which says who wrote the sender's transactions, is corrupt";
+  const message =
+    "The lineage, which says who wrote the sender's transactions, is missing or corrupt";
   throw new JuteError("OUT_OF_RANGE", message, 0);
 }

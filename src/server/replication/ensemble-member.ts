@@ -146,7 +146,7 @@ export class EnsembleMember {
       ...options,
       storage: options.storage.epochs,
       membership: this.membership,
-      keepsSecret: (id) => this.#electionPort.keepsSecret(id),
+      versionOf: (id) => this.#electionPort.versionOf(id),
     });
     this.#history = new OwnHistory(options);
     this.#floor = new ExpiryFloor(options.environment, limitsOf(config).syncLimitMs);

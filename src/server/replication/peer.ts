@@ -8,6 +8,7 @@
  * with its own `LeaderServices`.
  */
 
+import { NO_LINEAGE } from "../../../spec/ensemble/lineage.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
@@ -597,9 +598,9 @@ export class Peer implements ReconfigurablePeer {
       case "OBSERVERINFO": {
         const configVersion = 0;
         learner.connection.introduce(effect.packet, effect.epoch, configVersion, {
-          identity: this.services.identity?.stored,
-          lineage: this.services.history?.lineageAsLearner,
-          secret: this.services.secret?.stored,
+          identity: this.services.identity?.stored ?? null,
+          lineage: this.services.history?.lineageAsLearner ?? NO_LINEAGE,
+          secret: this.services.secret?.stored ?? null,
         });
         return;
       }

@@ -1,7 +1,6 @@
 /**
  * What the rules of sessions fall back to beside servers of Apache ZooKeeper. Those record no
- * moves, know no floor, and do not say which sessions they have expired. The last two are also true
- * of earlier versions of Zoetrope, during a rolling upgrade.
+ * moves, know no floor, and do not say which sessions they have expired.
  */
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import type { SessionConnection } from "./gate-options.ts";

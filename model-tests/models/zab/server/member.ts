@@ -12,6 +12,7 @@ import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
+import { APACHE, OWN_VERSION } from "../../../../src/common/protocol/quorum/peer-version.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LeaderServices } from "../../../../src/server/replication/leader/leader-services.ts";
@@ -433,9 +434,9 @@ export class Member {
 
     // The model has no ensemble ids, so each handler is as after the introduction of a learner that
     // has none. Apache's learners say nothing about ids.
-    const identity = this.#bounds.apacheLearners ? undefined : null;
+    const version = this.#bounds.apacheLearners ? APACHE : OWN_VERSION;
     for (const { from, slot } of leader?.learners ?? []) {
-      roles.leader!.handler(socketOf(from, slot))!.identity = identity;
+      roles.leader!.handler(socketOf(from, slot))!.version = version;
     }
 
     if (learner === null) return;

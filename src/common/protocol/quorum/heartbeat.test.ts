@@ -20,6 +20,7 @@ const HEARTBEAT: Heartbeat = {
   agreed: 7 as Zxid,
   dissent: { zxid: 8 as Zxid, digest: -(2n ** 62n) - 1n },
   beatMs: 100,
+  sender: { sid: 2 as ServerId, ensemble: null },
 };
 
 function decoded(bytes: Buffer) {

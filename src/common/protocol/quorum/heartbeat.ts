@@ -25,7 +25,7 @@ export interface Heartbeat extends Status, Comparison {
   readonly hearsUs: boolean;
   /** The sender's interval between heartbeats. It is longer while a long txn holds them up. */
   readonly beatMs: number;
-  readonly sender?: Sender;
+  readonly sender: Sender;
 }
 
 /** The boolean fields, which share one int. The first is its lowest bit. */
@@ -61,7 +61,7 @@ export function writeHeartbeat(writer: JuteWriter, heartbeat: Heartbeat): void {
   writer.long(heartbeat.dissent?.zxid ?? NO_ZXID);
   writer.int64(heartbeat.dissent?.digest ?? 0n);
 
-  if (heartbeat.sender !== undefined) writeSender(writer, heartbeat.sender);
+  writeSender(writer, heartbeat.sender);
 
   writer.patchInt(lengthAt, writer.offset - lengthAt - 4);
 }
@@ -110,6 +110,10 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
   const dissentZxid = reader.long() as Zxid;
   const digest = reader.int64();
 
+  // The sender has the same form as in a vote, and so begins with a mark.
+  reader.int();
+  const sender = readSender(reader);
+
   const has = (flag: (typeof FLAGS)[number]): boolean => (bits & (1 << FLAGS.indexOf(flag))) !== 0;
   return {
     isLooking: has("isLooking"),
@@ -127,6 +131,6 @@ export function readHeartbeat(reader: JuteReader): Heartbeat {
     since,
     agreed,
     dissent: dissentZxid < 0 ? null : { zxid: dissentZxid, digest },
-    ...readSender(reader),
+    sender,
   };
 }

@@ -19,15 +19,9 @@ export function identityLine(identity: Identity | null): string {
   return `\n#ensemble=${identity.id} ${identity.proposedIn ?? "decided"}`;
 }
 
-/**
- * Parses the `identityLine` at the end of a text. Returns null if the sender has no id, and
- * undefined if there is no such line, as in Apache's packets.
- */
-export function identityIn(text: string): Identity | null | undefined {
-  const found = /\n#ensemble=(?:none|([0-9a-f]{16}) (?:decided|(\d{1,9})))$/.exec(text);
-  if (found === null) return undefined;
-
-  const [, id, epoch] = found;
+/** Parses the `identityLine` at the end of a text; null if the text names no id. */
+export function identityIn(text: string): Identity | null {
+  const [, id, epoch] = /\n#ensemble=([0-9a-f]{16}) (?:decided|(\d{1,9}))$/.exec(text) ?? [];
   if (id === undefined) return null;
 
   return { id, proposedIn: epoch === undefined ? null : (Number(epoch) as Epoch) };
@@ -44,7 +38,7 @@ export interface Sender {
 }
 
 /** "FROM" in ASCII. */
-const SENDER_MARK = 0x46524f4d;
+export const SENDER_MARK = 0x46524f4d;
 
 export function writeSender(writer: JuteWriter, { sid, ensemble }: Sender): void {
   writer.int(SENDER_MARK);
@@ -53,20 +47,9 @@ export function writeSender(writer: JuteWriter, { sid, ensemble }: Sender): void
 }
 
 /**
- * Reads the optional sender at the end of a message, as an object to spread into the message. A
- * caller that has already read the next mark passes it as `mark`.
+ * Reads what follows the mark.
  * @throws JuteError
  */
-export function readSender(
-  reader: JuteReader,
-  mark = readMark(reader),
-): { readonly sender?: Sender } {
-  if (mark !== SENDER_MARK) return {};
-
-  return { sender: { sid: reader.long() as ServerId, ensemble: reader.ustring() } };
-}
-
-/** Reads the mark that says which optional part of a message follows; null at the message's end. */
-export function readMark(reader: JuteReader): number | null {
-  return reader.remaining >= 4 ? reader.int() : null;
+export function readSender(reader: JuteReader): Sender {
+  return { sid: reader.long() as ServerId, ensemble: reader.ustring() };
 }

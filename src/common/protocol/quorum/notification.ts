@@ -9,7 +9,7 @@ import { ChunkQueue } from "../jute/chunk-queue.ts";
 import { JuteError, JuteReader } from "../jute/jute-reader.ts";
 import type { JuteWriter } from "../jute/jute-writer.ts";
 import { HEARTBEAT_MARK, type Heartbeat, readHeartbeat } from "./heartbeat.ts";
-import { readMark, readSender, type Sender, writeSender } from "./identity.ts";
+import { readSender, SENDER_MARK, type Sender, writeSender } from "./identity.ts";
 
 /**
  * The leader in a vote for nobody, which observers send. On the wire, the leader, the zxid and the
@@ -40,8 +40,9 @@ const LONG_BYTES = 8;
 /** FastLeaderElection.Notification.CURRENTVERSION. From version 2 on, the config is included. */
 export const NOTIFICATION_VERSION = 2;
 
-/** "PAST" in ASCII. */
+/** "PAST" and "VERS" in ASCII. */
 const PAST_VOTERS_MARK = 0x50415354;
+const VERSION_MARK = 0x56455253;
 
 /** The states of a server, by their numbers on the wire. */
 export const PEER_STATES: readonly PeerState[] = ["LOOKING", "FOLLOWING", "LEADING", "OBSERVING"];
@@ -69,10 +70,12 @@ export interface Notification {
   /** Apache's servers do not send it. */
   readonly sender?: Sender;
   /**
-   * The voters of the sender's last epoch, as its files name them. Apache's servers and earlier
-   * versions of Zoetrope do not send them.
+   * The voters of the sender's last epoch. A peer of version 1 needs them: it uses the session
+   * secret only if all members send them, and if it is empty and among them, it does not vote.
    */
   readonly pastVoters?: readonly ServerId[];
+  /** Ask `versionOfVote`, which also knows the senders that name no version. */
+  readonly senderVersion?: number;
 }
 
 export type ElectionMessage =
@@ -135,6 +138,10 @@ export function writeNotification(writer: JuteWriter, notification: Notification
     writer.int(notification.pastVoters.length);
     for (const id of notification.pastVoters) writer.long(id);
   }
+  if (notification.senderVersion !== undefined) {
+    writer.int(VERSION_MARK);
+    writer.int(notification.senderVersion);
+  }
 
   writer.patchInt(lengthAt, writer.offset - lengthAt - INT_BYTES);
 }
@@ -183,23 +190,35 @@ export function readNotification(reader: JuteReader): Notification {
     );
   }
 
-  // Zoetrope's extensions follow the config: the wish for heartbeats, the sender, its voters.
-  const mark = version > 1 ? readMark(reader) : null;
-  const extensions =
-    mark === HEARTBEAT_MARK
-      ? { wantsHeartbeats: true as const, ...readSender(reader) }
-      : readSender(reader, mark);
-
   const vote = { leader, zxid, electionEpoch, peerEpoch };
-  return { state, vote, version, config, ...extensions, ...readPastVoters(reader) };
+  return { state, vote, version, config, ...(version > 1 && readExtensions(reader)) };
 }
 
-function readPastVoters(reader: JuteReader): Pick<Notification, "pastVoters"> {
-  if (readMark(reader) !== PAST_VOTERS_MARK) return {};
+/** Reads Zoetrope's extensions up to the first unknown one, which a later version has added. */
+function readExtensions(reader: JuteReader): Partial<Notification> {
+  const found: { -readonly [Key in keyof Notification]?: Notification[Key] } = {};
 
-  const pastVoters: ServerId[] = [];
-  for (let left = reader.int(); left > 0; left--) pastVoters.push(reader.long() as ServerId);
-  return { pastVoters };
+  while (reader.remaining >= INT_BYTES) {
+    const mark = reader.int();
+    if (mark === HEARTBEAT_MARK) {
+      found.wantsHeartbeats = true;
+    } else if (mark === SENDER_MARK) {
+      found.sender = readSender(reader);
+    } else if (mark === PAST_VOTERS_MARK) {
+      found.pastVoters = readServerIds(reader);
+    } else if (mark === VERSION_MARK) {
+      found.senderVersion = reader.int();
+    } else {
+      break;
+    }
+  }
+  return found;
+}
+
+function readServerIds(reader: JuteReader): ServerId[] {
+  const ids: ServerId[] = [];
+  for (let left = reader.int(); left > 0; left--) ids.push(reader.long() as ServerId);
+  return ids;
 }
 
 /** Reads a long, and returns `none` for Long.MIN_VALUE. */

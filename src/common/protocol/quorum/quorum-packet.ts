@@ -60,7 +60,7 @@ export const PacketType = {
   SNAP: 15,
   /** O→L: an observer's first packet. Data: LearnerInfo. */
   OBSERVERINFO: 16,
-  /** L→F: the zxid names the new epoch. Data: int LEARNER_PROTOCOL_VERSION. */
+  /** L→F: the zxid names the new epoch. Data: int LEARNER_PROTOCOL_VERSION, VERSION_LINE. */
   LEADERINFO: 17,
   /**
    * F→L: the learner accepts the new epoch. Data: int currentEpoch, or -1; perhaps int floor in ms.
@@ -79,13 +79,14 @@ export const LEARNER_PROTOCOL_VERSION = 0x10000;
 /**
  * The data of UPTODATE, which Apache ZooKeeper neither sends nor reads. It says that the leader
  * records in a txn when a session moves to a new connection. The zxid of a learner's REQUEST is
- * then the last txn that the learner has applied, instead of -1.
+ * then the last txn that the learner has applied, instead of -1. The sender's version does not
+ * imply this, because an observer master may have one of Apache's servers as its leader.
  */
 export const RECORDS_MOVES = Buffer.from([1]);
 
 /**
  * In the data of UPTODATE, this line follows RECORDS_MOVES if the leader understands the ops that
- * ClickHouse Keeper adds to a multi (`zoetrope.keeperExtensions`). Older versions ignore it.
+ * ClickHouse Keeper adds to a multi (`zoetrope.keeperExtensions`).
  */
 export const PREPARES_KEEPER_WRITES = Buffer.from("\n#keeper");
 
@@ -101,12 +102,6 @@ export const RENEWAL_SESSION_ID = 0n as SessionId;
  * An Apache ZooKeeper follower that serves observers does not allow that.
  */
 export const ANY_ORDER_TIMEOUT = -1;
-
-/**
- * An earlier version of Zoetrope asks with this zxid instead of -1 whether a session lives. It
- * needs no answer, but its question must not be taken for a move.
- */
-export const SESSION_CHECK_ZXID = 1;
 
 /** The text that a leader appends to the SNAP stream. */
 export const SNAP_SIGNATURE = "BenWasHere";

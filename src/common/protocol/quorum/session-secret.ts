@@ -1,7 +1,7 @@
 /**
  * How the secret for the passwords of sessions travels between servers: as a comment line in the
- * data of FOLLOWERINFO, OBSERVERINFO, NEWLEADER and PING. A leader sends it only to a learner whose
- * introduction had such a line, and so never to Apache's servers.
+ * data of FOLLOWERINFO, OBSERVERINFO, NEWLEADER and PING. A leader never sends it to Apache's
+ * servers.
  */
 import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 
@@ -12,12 +12,9 @@ export function secretLine(secret: SessionSecret | null): string {
   return `\n#secret=${secret.key} ${secret.isInUse ? "used" : "unused"}`;
 }
 
-/** Returns null if the sender has no secret, and undefined if the text has no `secretLine`. */
-export function secretIn(text: string): SessionSecret | null | undefined {
-  const found = SECRET_LINE.exec(text);
-  if (found === null) return undefined;
-
-  const [, key, use] = found;
+/** Parses the `secretLine` in a text; null if the text names no secret. */
+export function secretIn(text: string): SessionSecret | null {
+  const [, key, use] = SECRET_LINE.exec(text) ?? [];
   return key === undefined ? null : { key, isInUse: use === "used" };
 }
 

@@ -18,6 +18,12 @@ import {
   type Notification,
   notificationText,
 } from "../../../common/protocol/quorum/notification.ts";
+import {
+  APACHE,
+  OWN_VERSION,
+  type PeerVersion,
+  versionOfVote,
+} from "../../../common/protocol/quorum/peer-version.ts";
 import type { MessageLog } from "../../../common/telemetry/message-log.ts";
 import type { Tracer } from "../../../common/telemetry/tracer.ts";
 import type { ServerConfig } from "../../config/config.ts";
@@ -95,8 +101,8 @@ export class ElectionPort implements RoleNotifications {
   /** The servers that the election chart takes for reachable. */
   readonly #reachable = new Set<ServerId>();
 
-  /** The members whose last notification came from a version that keeps the session secret. */
-  readonly #keepingSecret = new Set<ServerId>();
+  /** What each member ran when it sent its last notification. */
+  readonly #versions = new Map<ServerId, PeerVersion>();
 
   #beats = 0;
 
@@ -117,9 +123,12 @@ export class ElectionPort implements RoleNotifications {
     return this.channels.reaches(peer) && this.detectors.get(peer)?.isOverdue !== true;
   }
 
-  /** Every member sends its votes to all voters, so a leader knows this of its observers too. */
-  keepsSecret(peer: ServerId): boolean {
-    return this.#keepingSecret.has(peer);
+  /**
+   * What a member was last seen running; null if it has sent no vote yet. Every member sends its
+   * votes to all voters, so a leader knows this of its observers too.
+   */
+  versionOf(peer: ServerId): PeerVersion | null {
+    return this.#versions.get(peer) ?? null;
   }
 
   /**
@@ -190,6 +199,7 @@ export class ElectionPort implements RoleNotifications {
       ...(this.hasHeartbeats && { wantsHeartbeats: true }),
       sender: { sid: config.serverId, ensemble: identity.id },
       pastVoters: membership.pastVoters,
+      senderVersion: OWN_VERSION,
     };
   }
 
@@ -276,7 +286,7 @@ export class ElectionPort implements RoleNotifications {
       vote.zxid,
     );
 
-    this.#recordVersion(from, notification);
+    if (this.#options.membership.knows(from)) this.#versions.set(from, versionOfVote(notification));
     this.#reportEnsemble(from, notification);
 
     // A server that is still loading its data has not read the id of its ensemble. So it cannot
@@ -295,8 +305,7 @@ export class ElectionPort implements RoleNotifications {
       return null;
     }
 
-    // Only Apache's servers do not name themselves in a notification.
-    const isApache = sender === undefined;
+    const isApache = versionOfVote(notification) === APACHE;
     this.#options.voted(from, ({ inAnyRound }) => {
       const electionEpoch =
         inAnyRound && isApache
@@ -305,15 +314,6 @@ export class ElectionPort implements RoleNotifications {
       role.receiveVote(from, { ...vote, electionEpoch }, state, quorum);
     });
     return null;
-  }
-
-  /** The versions that name their past voters are those that keep the secret. */
-  #recordVersion(from: ServerId, { pastVoters }: Notification): void {
-    if (pastVoters !== undefined && this.#options.membership.knows(from)) {
-      this.#keepingSecret.add(from);
-    } else {
-      this.#keepingSecret.delete(from);
-    }
   }
 
   /** An empty server learns from votes whether others have data, and if it has lost its own. */

@@ -53,7 +53,7 @@ export function assess(observation: Observation, last: Assessment | null): Asses
   const { self, quorum, own, heartbeats, ensemble, preVotes, comparison, beatMs } = observation;
   const peers = heartbeats.map(({ id, heartbeat }) => ({
     id,
-    sharesIdentity: heartbeat.sender?.ensemble === ensemble,
+    sharesIdentity: heartbeat.sender.ensemble === ensemble,
     ...heartbeat,
   }));
   const view = { ...observation, peers };

@@ -188,7 +188,7 @@ export class Suspicion {
       if (!latest || isSilent || !membership.has(id)) continue;
 
       // The heartbeat may have arrived before this server knew the id of its ensemble.
-      if (areForeign(identity.id, latest.sender?.ensemble ?? null)) continue;
+      if (areForeign(identity.id, latest.sender.ensemble)) continue;
 
       // Heartbeats can decide an election, so they are ignored like the votes of their sender.
       const vote = { leader: id, peerEpoch: latest.currentEpoch, zxid: latest.zxid };

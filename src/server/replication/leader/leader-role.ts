@@ -23,12 +23,12 @@ import { assert, required } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
+import { APACHE } from "../../../common/protocol/quorum/peer-version.ts";
 import {
   ANY_ORDER_TIMEOUT,
   PacketType,
   type QuorumPacket,
   RENEWAL_SESSION_ID,
-  SESSION_CHECK_ZXID,
 } from "../../../common/protocol/quorum/quorum-packet.ts";
 import type { LoggedTxn } from "../../persistence/storage-facts.ts";
 import type { PeerFunctions } from "../services/peer-chart.ts";
@@ -222,8 +222,8 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
   identitiesOf(ids: readonly ServerId[]): Promises {
     const identities = new Map<ServerId, Identity | null>();
     for (const { handler } of this.learners()) {
-      const { sid, identity } = handler;
-      if (ids.includes(sid) && identity !== undefined) identities.set(sid, identity);
+      const { sid, version, identity } = handler;
+      if (ids.includes(sid) && version !== APACHE) identities.set(sid, identity);
     }
     return identities;
   }
@@ -231,7 +231,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
   /** The session secrets that these learners have stored. */
   secretsOf(ids: readonly ServerId[]): (SessionSecret | null)[] {
     const learners = this.learners().filter(({ handler }) => ids.includes(handler.sid));
-    return learners.map(({ handler }) => handler.secret ?? null);
+    return learners.map(({ handler }) => handler.secret);
   }
 
   /** Puts the session secret to use once all members can check it, and tells the learners. */
@@ -442,9 +442,9 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
   }
 
   /** A client resumes its session at a learner, or the learner has its reports confirmed. */
-  revalidate(handler: LearnerHandler, { zxid, data }: QuorumPacket): void {
+  revalidate(handler: LearnerHandler, { data }: QuorumPacket): void {
     const { authority } = this.serving;
-    if (data === null || zxid === SESSION_CHECK_ZXID) return;
+    if (data === null) return;
 
     const reader = new JuteReader(data);
     const sessionId = reader.int64() as SessionId;

@@ -17,7 +17,7 @@ import {
   type LearnerHandlerInput,
   learnerHandlerMachine,
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
-import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
+import { type Lineage, NO_LINEAGE } from "../../../../spec/ensemble/lineage.ts";
 import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import {
   type Epoch,
@@ -33,6 +33,12 @@ import type { HandlersOf, HotFunctions } from "../../../common/charts/hot-handle
 import { JuteError, JuteReader } from "../../../common/protocol/jute/jute-reader.ts";
 import { lineageIn } from "../../../common/protocol/lineage-text.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
+import {
+  APACHE,
+  type PeerVersion,
+  VERSION_LINE,
+  versionOfPacket,
+} from "../../../common/protocol/quorum/peer-version.ts";
 import {
   LEARNER_PROTOCOL_VERSION,
   PacketType,
@@ -112,8 +118,8 @@ interface HandlerFunctions {
   REVALIDATE(packet: QuorumPacket): void;
 }
 
-/** The data of LEADERINFO: the version of the protocol. */
-const LEADERINFO_DATA = Buffer.alloc(4);
+/** The data of LEADERINFO: the version of Apache's protocol, and then that of Zoetrope's. */
+const LEADERINFO_DATA = Buffer.concat([Buffer.alloc(4), Buffer.from(VERSION_LINE)]);
 LEADERINFO_DATA.writeInt32BE(LEARNER_PROTOCOL_VERSION);
 
 /** The start of the data of an introduction: sid, protocol version, configuration version. */
@@ -139,17 +145,17 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   pingsSent = 0;
   pingsAnswered = 0;
 
-  /** What the learner has stored of its ensemble's id; undefined for Apache's servers. */
-  identity: Identity | null | undefined;
+  /** What the learner is, from its introduction on. Apache's name none of the next three. */
+  version: PeerVersion = APACHE;
 
-  /**
-   * The session secret that the learner has named, or was last sent; undefined for Apache's servers
-   * and earlier versions of ours.
-   */
-  secret: SessionSecret | null | undefined;
+  /** What the learner has stored of its ensemble's id. */
+  identity: Identity | null = null;
 
-  /** The end of the learner's lineage; null for Apache's servers and earlier versions of ours. */
-  lineage: Lineage | null = null;
+  /** The session secret that the learner has named, or was last sent. */
+  secret: SessionSecret | null = null;
+
+  /** The end of the learner's lineage. */
+  lineage: Lineage = NO_LINEAGE;
 
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
@@ -209,7 +215,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   /** Whether the session secret has changed since this learner was last sent it. */
   get lacksSecret(): boolean {
     const own = this.#services.secret?.stored ?? null;
-    return this.secret !== undefined && own !== null && own !== this.secret;
+    return this.version !== APACHE && own !== null && own !== this.secret;
   }
 
   /**
@@ -219,7 +225,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   ping(lastProposed: Zxid): void {
     this.pingsSent++;
 
-    const awaitsIdentity = this.identity !== undefined && decidedId(this.identity) === null;
+    const awaitsIdentity = this.version !== APACHE && decidedId(this.identity) === null;
     const identity = awaitsIdentity ? this.#leadersIdentity : null;
     const news = this.#newsOfSecret() + (identity === null ? "" : identityLine(identity));
     this.link.send(PacketType.PING, lastProposed, news === "" ? null : Buffer.from(news));
@@ -376,11 +382,10 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     const info = LearnerInfo.read(new JuteReader(data));
     const sid = info.serverid as ServerId;
 
+    // A second introduction must not change what the first one has said.
+    if (this.version === APACHE) this.#readAdditions(data.subarray(LEARNER_INFO_BYTES));
+
     // A server of another ensemble must neither count for a quorum nor have its history replaced.
-    const additions = data.toString("latin1", LEARNER_INFO_BYTES);
-    this.identity ??= identityIn(additions);
-    this.lineage ??= lineageIn(additions);
-    this.secret ??= secretIn(additions);
     if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
       this.refuse(OTHER_ENSEMBLE);
       return;
@@ -397,6 +402,16 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
       sid,
       acceptedEpoch: epochOf(zxid),
     });
+  }
+
+  #readAdditions(data: Buffer): void {
+    this.version = versionOfPacket(data);
+    if (this.version === APACHE) return;
+
+    const text = data.toString("latin1");
+    this.identity = identityIn(text);
+    this.lineage = lineageIn(text);
+    this.secret = secretIn(text);
   }
 
   /** Accepts the learner with the id that it claims. */
@@ -438,7 +453,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
    * id that they have stored. Takes that id, and returns the ping with no data but sessions.
    */
   #takeIdentity(ping: QuorumPacket): QuorumPacket {
-    if (this.identity === undefined || ping.zxid === NO_ZXID || !ping.data?.length) return ping;
+    if (this.version === APACHE || ping.zxid === NO_ZXID || !ping.data?.length) return ping;
 
     this.identity = identityIn(String(ping.data)) ?? this.identity;
     return { ...ping, data: null };
@@ -455,12 +470,12 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   /** The line with the leader's floor, unless the learner is Apache's. */
   #newsOfFloor(): string {
     const { floorMs } = this.#leader;
-    return floorMs === undefined || this.identity === undefined ? "" : floorLine(floorMs);
+    return floorMs === undefined || this.version === APACHE ? "" : floorLine(floorMs);
   }
 
   /** Appends the id of the ensemble to the data of a packet, unless the learner is Apache's. */
   #withIdentity(data: Buffer): Buffer {
-    if (this.identity === undefined) return data;
+    if (this.version === APACHE) return data;
     return Buffer.concat([data, Buffer.from(identityLine(this.#leadersIdentity))]);
   }
 

@@ -19,6 +19,7 @@ import { assert } from "../../../common/assert.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import type { Effects } from "../../../common/io/inputs-and-effects.ts";
 import { encodeSender, txnIdOfEntry } from "../../../common/protocol/lineage-text.ts";
+import { APACHE } from "../../../common/protocol/quorum/peer-version.ts";
 import { apacheHistoryAtStake } from "../../config/operator-advice.ts";
 import type { LogVisitor } from "../../persistence/storage-facts.ts";
 import type { PacketLink } from "../links/packet-link.ts";
@@ -239,9 +240,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
       "A follower or observer is synchronized only once on each connection.",
     );
 
-    // Only Apache's learners say nothing about the id of their ensemble.
-    const isApache = handler.identity === undefined;
-
+    const isApache = handler.version === APACHE;
     if (
       isApache &&
       history !== null &&
@@ -280,11 +279,11 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
 
   /** Compares the lineages for one transfer. Apache's learners name none, and go by zxids. */
   #comparisonWith(
-    { lineage: theirs }: LearnerHandler,
+    { version, lineage: theirs }: LearnerHandler,
     learnerZxid: Zxid,
   ): Pick<HistorySenderOptions, "mayKeepHistory" | "senderData"> {
     const { history } = this.services;
-    if (history === null || theirs === null) {
+    if (history === null || version === APACHE) {
       return { mayKeepHistory: () => true, senderData: () => null };
     }
 

@@ -376,15 +376,15 @@ export class LearnerRole implements Upstream, AuthorityLink {
   pinged({ zxid, data }: QuorumPacket): void {
     // If the epoch began without an id for the ensemble, pings carry the proposal and the decision.
     const { identity, secret } = this.#services;
-    const leadersIdentity = data === null ? undefined : identityIn(String(data));
-    if (leadersIdentity !== undefined) identity?.store(leadersIdentity);
+    const leadersIdentity = identityIn(String(data));
+    if (leadersIdentity !== null) identity?.store(leadersIdentity);
 
     // A ping also says when the secret for the passwords of sessions is put to use.
     if (data !== null) secret?.store(secretIn(String(data)));
 
     // The leader counts the answer as a vote for that id, so the id is named once it is durable.
     const answer =
-      leadersIdentity !== undefined && identity?.isDurable
+      leadersIdentity !== null && identity?.isDurable
         ? Buffer.from(identityLine(identity.stored))
         : NOTHING;
     this.connection.link.send(PacketType.PING, zxid, answer);

@@ -27,6 +27,12 @@ import { JuteWriter } from "../../../common/protocol/jute/jute-writer.ts";
 import { decodeSender, lineageLine } from "../../../common/protocol/lineage-text.ts";
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
+  APACHE,
+  type PeerVersion,
+  VERSION_LINE,
+  versionOfPacket,
+} from "../../../common/protocol/quorum/peer-version.ts";
+import {
   type ForwardedRequest,
   LEARNER_PROTOCOL_VERSION,
   PacketType,
@@ -104,26 +110,29 @@ const LONG_BYTES = 8;
 const LENGTH_BYTES = 4;
 const SIGNATURE_BYTES = LENGTH_BYTES + SNAP_SIGNATURE.length;
 
-/** What a learner adds to Apache's introduction. Nothing is said about what is left out. */
-interface StoredFacts {
-  readonly identity?: Identity | null | undefined;
+/** What a learner adds to Apache's introduction. */
+export interface StoredFacts {
+  readonly identity: Identity | null;
 
   /** Only its end is sent. */
-  readonly lineage?: Lineage | undefined;
+  readonly lineage: Lineage;
 
-  readonly secret?: SessionSecret | null | undefined;
+  readonly secret: SessionSecret | null;
 }
 
 export class LeaderConnection {
   readonly link: PacketLink;
 
+  /**
+   * What the other end is, which may be an observer master. Version 2 and later are known from
+   * LEADERINFO on. Version 1 counts as Apache's until its TRUNC, SNAP or NEWLEADER.
+   */
+  version: PeerVersion = APACHE;
+
   /** The server that will lead after the last reconfig, as named in COMMITANDACTIVATE. */
   designatedLeader: ServerId | null = null;
 
-  /**
-   * Whether the leader records it as a txn when a session moves to a new connection. Zoetrope's
-   * leaders do, and say so in UPTODATE.
-   */
+  /** Whether the leader records it as a txn when a session moves to a new connection. */
   recordsMoves = false;
 
   /** Whether the leader understands the ops that ClickHouse Keeper adds to a multi. */
@@ -236,12 +245,13 @@ export class LeaderConnection {
 
   /**
    * Sends the first packet. The leader chooses an epoch above the `acceptedEpoch` of a quorum.
+   * @param stored without it, the leader takes this learner for one of Apache's
    */
   introduce(
     packet: "FOLLOWERINFO" | "OBSERVERINFO",
     acceptedEpoch: Epoch,
     configVersion: number,
-    { identity, lineage, secret }: StoredFacts = {},
+    stored?: StoredFacts,
   ): void {
     const writer = new JuteWriter(64);
     LearnerInfo.write(writer, {
@@ -249,11 +259,12 @@ export class LeaderConnection {
       protocolVersion: LEARNER_PROTOCOL_VERSION,
       configVersion,
     });
-    if (lineage !== undefined) {
-      writer.raw(Buffer.from(lineageLine({ ...lineage, periods: lineage.periods.slice(-1) })));
+    if (stored !== undefined) {
+      const { identity, lineage, secret } = stored;
+      const end = { ...lineage, periods: lineage.periods.slice(-1) };
+      const lines = VERSION_LINE + lineageLine(end) + secretLine(secret) + identityLine(identity);
+      writer.raw(Buffer.from(lines));
     }
-    if (secret !== undefined) writer.raw(Buffer.from(secretLine(secret)));
-    if (identity !== undefined) writer.raw(Buffer.from(identityLine(identity)));
 
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
   }
@@ -305,6 +316,7 @@ export class LeaderConnection {
 
     switch (packet.type) {
       case PacketType.LEADERINFO:
+        this.#learnVersion(data);
         this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(zxid) + 1) * 2 ** 32);
         this.#options.event({ type: "LEADERINFO", epoch: epochOf(zxid) });
         return;
@@ -325,23 +337,22 @@ export class LeaderConnection {
         // The chart reacts by writing currentEpoch, which stores the id, the secret and the
         // configuration too. So they are taken first.
         const text = String(data);
-        this.identity = identityIn(text) ?? null;
-        this.secret = secretIn(text) ?? null;
+        this.#learnVersion(data);
+        this.identity = identityIn(text);
+        this.secret = secretIn(text);
         this.floorMs = floorIn(text);
         if (data !== null) this.#options.leadersConfiguration(withoutFloor(withoutSecret(text)));
         this.#options.event({ type: "NEWLEADER", epoch: epochOf(zxid) });
         return;
       }
 
-      case PacketType.UPTODATE: {
+      case PacketType.UPTODATE:
         // Apache's leaders send no data here.
-        const identity = identityIn(String(data));
         this.recordsMoves = data?.indexOf(RECORDS_MOVES) === 0;
         this.preparesKeeperWrites = data?.includes(PREPARES_KEEPER_WRITES) ?? false;
-        this.identity = identity ?? null;
+        this.identity = identityIn(String(data));
         this.#options.event({ type: "UPTODATE" });
         return;
-      }
 
       case PacketType.COMMITANDACTIVATE:
         // The commit of a reconfig. The id of the next leader is kept only to pass it on to
@@ -372,8 +383,13 @@ export class LeaderConnection {
       return;
     }
 
-    this.sender = decodeSender(data, zxid);
+    this.#learnVersion(data);
+    if (this.version !== APACHE) this.sender = decodeSender(data, zxid);
     this.#options.event({ type, zxid });
+  }
+
+  #learnVersion(data: Buffer | null): void {
+    if (this.version === APACHE) this.version = versionOfPacket(data);
   }
 
   /**

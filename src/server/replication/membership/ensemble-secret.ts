@@ -13,6 +13,7 @@ import {
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../../common/io/cryptography.ts";
 import type { Logger } from "../../../common/io/environment.ts";
+import { APACHE, type PeerVersion } from "../../../common/protocol/quorum/peer-version.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { GeneratedSecret } from "../../sessions/session-ids.ts";
@@ -29,8 +30,8 @@ export interface EnsembleSecretOptions {
   readonly cryptography: Pick<Cryptography, "randomBytes">;
   readonly logger: Logger;
 
-  /** Whether that server was last seen running a version that keeps the secret. */
-  keepsSecret(id: ServerId): boolean;
+  /** What that server was last seen running; null if it was not seen. */
+  versionOf(id: ServerId): PeerVersion | null;
 }
 
 const KEY_BYTES = 32;
@@ -65,7 +66,7 @@ export class EnsembleSecret implements RoleSecret, GeneratedSecret {
     if (this.#isWanted && !this.isForNewSessions) {
       const message =
         "Any client can take over any session, as in Apache ZooKeeper, until all members run " +
-        "this version of Zoetrope or a later one.";
+        "Zoetrope.";
       this.#options.logger({ level: "info", message, data: { waitingFor: this.#lacking } });
     }
   }
@@ -75,8 +76,8 @@ export class EnsembleSecret implements RoleSecret, GeneratedSecret {
     if (stored !== null) this.store(this.#usedIfPossible(stored));
   }
 
-  store(received: SessionSecret | null | undefined): void {
-    if (received == null) return;
+  store(received: SessionSecret | null): void {
+    if (received === null) return;
 
     const { storage, logger } = this.#options;
     const { stored } = this;
@@ -110,8 +111,8 @@ export class EnsembleSecret implements RoleSecret, GeneratedSecret {
 
   /** The other members, including observers, that may be unable to check the passwords. */
   get #lacking(): ServerId[] {
-    const { config, membership, keepsSecret } = this.#options;
+    const { config, membership, versionOf } = this.#options;
     const members = membership.current.servers.map(({ id }) => id);
-    return members.filter((id) => id !== config.serverId && !keepsSecret(id));
+    return members.filter((id) => id !== config.serverId && (versionOf(id) ?? APACHE) === APACHE);
   }
 }

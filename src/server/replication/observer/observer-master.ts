@@ -10,11 +10,7 @@
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
-import {
-  PacketType,
-  type QuorumPacket,
-  SESSION_CHECK_ZXID,
-} from "../../../common/protocol/quorum/quorum-packet.ts";
+import { PacketType, type QuorumPacket } from "../../../common/protocol/quorum/quorum-packet.ts";
 import { sessionOfEntry, typeOfEntry } from "../../../common/protocol/txn.ts";
 import { LateWrites } from "../../sessions/apache-peers.ts";
 import type { Introduction, LearnerHandler } from "../leader/learner-handler.ts";
@@ -252,7 +248,6 @@ export class ObserverMaster extends LearnerMaster {
       );
       return;
     }
-    if (zxid === SESSION_CHECK_ZXID) return;
 
     this.sessionResumed(data.readBigInt64BE() as SessionId, handler);
     this.#follower.connection.link.send(type, zxid, data);

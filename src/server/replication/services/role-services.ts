@@ -180,7 +180,7 @@ export interface RoleSecret {
   useIfPossible(): void;
 
   /** Stores what the leader has sent, if it has sent a secret. */
-  store(received: SessionSecret | null | undefined): void;
+  store(received: SessionSecret | null): void;
 }
 
 /** Protects histories that an operator has touched; see spec/ensemble/histories.ts. */
