@@ -84,7 +84,7 @@ export interface ServerSettings extends Readonly<Partial<Record<SettingName, Set
   /** The number of that port. Default: 8080. */
   readonly "admin.serverPort"?: number | undefined;
 
-  /** The address on which that port listens. Default: all addresses. */
+  /** Its address. Default: 127.0.0.1, or all addresses if `admin.enableServer` is given. */
   readonly "admin.serverAddress"?: string | undefined;
 }
 

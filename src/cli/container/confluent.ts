@@ -83,6 +83,7 @@ export const confluent: Image = {
         ["dataLogDir", LOG_DIR],
         ["initLimit", "10"],
         ["syncLimit", "5"],
+        ["admin.enableServer", "true"],
         ...namedSettings,
         ...servers,
         ...numbered("GROUPS", "group"),

@@ -60,7 +60,7 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
         ["autopurge.purgeInterval", get("AUTOPURGE_PURGEINTERVAL")],
         ["maxClientCnxns", get("MAX_CLIENT_CNXNS")],
         ["standaloneEnabled", get("STANDALONE_ENABLED")],
-        ["admin.enableServer", get("ADMINSERVER_ENABLED")],
+        ["admin.enableServer", get("ADMINSERVER_ENABLED") ?? "true"],
         ["4lw.commands.whitelist", get("4LW_COMMANDS_WHITELIST")],
         ...(servers.length > 0
           ? servers

@@ -1,6 +1,7 @@
 /** The variables that no file in test/deployments shows the effect of. */
 import { expect, test } from "vitest";
 import { bitnami } from "./bitnami.ts";
+import { confluent } from "./confluent.ts";
 import { type Image, Variables } from "./image.ts";
 import { official } from "./official.ts";
 
@@ -35,6 +36,14 @@ test("Bitnami's image sets its ports, and any key with ZOO_CFG_", () => {
   };
 
   expect(settingsOf(bitnami, environment)).toMatchObject(expected);
+});
+
+test.for([
+  [official({}), {}],
+  [bitnami, { ALLOW_ANONYMOUS_LOGIN: "yes" }],
+  [confluent, { ZOOKEEPER_CLIENT_PORT: "2181" }],
+] as const)("an image opens the AdminServer, as its original does: %#", ([image, environment]) => {
+  expect(settingsOf(image, environment)["admin.enableServer"]).toBe("true");
 });
 
 test("a Unicode space is a part of a variable's value", () => {

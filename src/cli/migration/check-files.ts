@@ -142,6 +142,9 @@ function describe(config: ServerConfig): string[] {
   if (clientPort) ports.push(`port ${clientPort}`);
   if (secureClientPort && !lacksKeyStore(config)) ports.push(`port ${secureClientPort} with TLS`);
   if (ports.length > 0) sentences.push(`Clients connect to ${ports.join(" and ")}.`);
+  if (config.adminEnabled && config.adminAddress === "127.0.0.1") {
+    sentences.push("Only this machine can reach the AdminServer.");
+  }
 
   const { saslUsers, authProviders, enforcedAuthSchemes } = config;
   if (saslUsers !== null) {

@@ -546,6 +546,18 @@ describe("incomplete protection prevents the start", () => {
     expect(parseConfig(`${ensemble}${key}=${harmless}`, "zoo.cfg").warnings).toHaveLength(1);
   });
 
+  test.each([
+    ["", "127.0.0.1"],
+    ["admin.serverPort=9090", "127.0.0.1"],
+    ["admin.enableServer=", "127.0.0.1"],
+    ["admin.enableServer=true", null],
+    ["zookeeper.admin.enableServer=true", null],
+    ["admin.serverAddress=0.0.0.0", null],
+    ["admin.serverAddress=10.0.0.1", "10.0.0.1"],
+  ])("other hosts reach the AdminServer only on request: with %j it is on %s", (line, address) => {
+    expect(parseConfig(`${ensemble}${line}`, "zoo.cfg").config.adminAddress).toBe(address);
+  });
+
   test("admin.enableServer=no opens no port", () => {
     expect(parseConfig(`${ensemble}admin.enableServer=no`, "zoo.cfg").config.adminEnabled).toBe(
       false,

@@ -290,6 +290,16 @@ function checkClientPort(
   }
 }
 
+/**
+ * Other hosts reach the AdminServer only if the settings ask for it. Apache ZooKeeper 3.10 starts
+ * none by default, so its zoo.cfg has no reason to close that port.
+ */
+function adminAddressOf({ settings, properties }: ConfigDraft): string | null {
+  const asks = /^(zookeeper\.)*admin\.(enableServer|serverAddress)$/;
+  const isAskedFor = [...properties].some(([name, value]) => asks.test(name) && value !== "");
+  return isAskedFor ? settings.adminAddress : "127.0.0.1";
+}
+
 /** Checks the settings against each other, and derives those that depend on others. */
 function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule): ServerConfig {
   const { source, settings, serverLines, warnings } = draft;
@@ -350,6 +360,7 @@ function complete(draft: ConfigDraft, readFile: ReadFile, loadModule: LoadModule
     ...sessionTimeouts(draft),
     localSessionsEnabled,
     syncEnabled,
+    adminAddress: adminAddressOf(draft),
     file: source.isFile ? source.name : null,
     source: source.name,
     text: source.text,

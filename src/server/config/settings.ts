@@ -148,7 +148,10 @@ export interface AdminSettings {
   readonly adminEnabled: boolean;
   /** The port of the AdminServer. */
   readonly adminPort: number;
-  /** The address on which the AdminServer listens; null: all addresses. */
+  /**
+   * The address on which the AdminServer listens; null: all addresses. Unless this key or
+   * `admin.enableServer` is set, it is 127.0.0.1.
+   */
   readonly adminAddress: string | null;
   /** Prefix of the commands' URLs, without a slash at the end. */
   readonly adminCommandUrl: string;
