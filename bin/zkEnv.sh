@@ -54,7 +54,7 @@ CLIENT_PROPERTIES=()
 for flag in $CLIENT_JVMFLAGS $JVMFLAGS; do
   case "$flag" in
     -Dzookeeper.client.secure=* | -Dzookeeper.ssl.* | -Dzoetrope.ssl.* | \
-      -Dzookeeper.sasl.clientconfig=* | -Djava.security.auth.login.config=* | -Djute.maxbuffer=*)
+      -Dzookeeper.sasl.client* | -Djava.security.auth.login.config=* | -Djute.maxbuffer=*)
       CLIENT_PROPERTIES+=("$flag")
       ;;
   esac

@@ -37,6 +37,24 @@ export interface ClientConfiguration {
 /** A tool must be able to read each list of children that a server with its defaults sends. */
 const MIN_REPLY_LIMIT_BYTES = 2 * DEFAULTS.maxListBytes;
 
+/** The other keys of Apache's ZKClientConfig. Nothing is less protected without their effect. */
+const JAVA_ONLY_KEYS = [
+  "zookeeper.clientCnxnSocket",
+  "zookeeper.disableAutoWatchReset",
+  "zookeeper.fips-mode",
+  "zookeeper.hostProvider.dnsSrvRefreshIntervalSeconds",
+  "zookeeper.kinit",
+  "zookeeper.request.timeout",
+  "zookeeper.sasl.client.allowReverseDnsLookup",
+  "zookeeper.sasl.client.canonicalize.hostname",
+  "zookeeper.sasl.client.username",
+  "zookeeper.server.principal",
+  "zookeeper.server.realm",
+  "zookeeper.shuffleDnsResponse",
+  "zookeeper.ssl.allowReverseDnsLookup",
+  "sun.security.jgss.native",
+];
+
 const COMMAND_LINE: Place = { file: "command line", line: null };
 
 /**
@@ -48,17 +66,17 @@ export function readClientConfiguration(
   properties: ReadonlyMap<string, string> = new Map(),
 ): ClientConfiguration {
   const settings: MutableSettings = { ...DEFAULTS };
-  let usesTls = false;
+  const uses = { tls: false, sasl: true };
   let section = "Client";
 
   /** Returns false for an unknown key. */
   const applySetting = (place: Place, key: string, value: string): boolean => {
     refuseUnsupportedProtection(place, key, value);
 
-    if (key === "zookeeper.client.secure") {
+    if (key === "zookeeper.client.secure" || key === "zookeeper.sasl.client") {
       const parsed = trueFalse.parse(value);
       if (parsed === undefined) throw new ConfigError(place, key, value, trueFalse.expected);
-      usesTls = parsed;
+      uses[key === "zookeeper.client.secure" ? "tls" : "sasl"] = parsed;
       return true;
     }
 
@@ -67,8 +85,7 @@ export function readClientConfiguration(
       return true;
     }
 
-    // Java's client needs this class name for TLS. Here it is accepted, and means nothing.
-    if (key === "zookeeper.clientCnxnSocket") return true;
+    if (JAVA_ONLY_KEYS.includes(key)) return true;
 
     const rule = ruleFor(key);
     if (rule === undefined) return false;
@@ -97,7 +114,9 @@ export function readClientConfiguration(
   checkRevocation(settings, (key, expected) => new ConfigError(source, key, null, expected));
 
   const sasl =
-    settings.jaasFile === null ? undefined : credentialsIn(settings.jaasFile, section, properties);
+    uses.sasl && settings.jaasFile !== null
+      ? credentialsIn(settings.jaasFile, section, properties)
+      : undefined;
   // Without a file of the client's own, a missing section is no error: JVMFLAGS often name a JAAS
   // file that is meant only for the server.
   if (sasl === null && file !== null) {
@@ -109,7 +128,7 @@ export function readClientConfiguration(
   }
 
   const clientOptions = {
-    ...(usesTls ? { tls: tlsOptions(settings) } : {}),
+    ...(uses.tls ? { tls: tlsOptions(settings) } : {}),
     ...(sasl ? { sasl } : {}),
     maxFrameBytes: Math.max(MIN_REPLY_LIMIT_BYTES, settings.juteMaxBuffer),
   };
