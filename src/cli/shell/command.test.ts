@@ -271,12 +271,33 @@ test.for([
   ['set /shop "{"a":1}"', "must end with the next such quote"],
   ["reconfig -remove 1 -remove 2", "Option given twice: -remove"],
   ["setAcl /shop world:anyone:RW", "Unknown perm type: R"],
+  ["sett /shop closed", "Command not found"],
+  ["set shop closed", "Path must start with /"],
+  ["setAcl /shop auth::cdrwa", "Acl is not valid"],
   ["close\nset /shop closed", "Not connected"],
 ] as const)("%j fails, and changes nothing", async ([lines, message], t) => {
   const ensemble = await TestEnsemble.for(t, { tree: { "/shop": "open" } });
 
-  const output = await cliWithInput(ensemble, lines);
+  const output = await cliWithInput(ensemble, `${lines}\nquit`);
   expect(output).toContain(message);
   expect(output).toMatch(/\n1$/);
   expect(await ensemble.tree()).toEqual({ "/shop": "open" });
+});
+
+test("a script may have comments, and may create or delete what needs no change", async (t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/vault": "", "/old/x": "" } });
+  const script = [
+    "# The vault's ACL",
+    "create /vault",
+    "delete /missing",
+    "delete /old/x # first the child",
+    "deleteall /missing",
+    "deleteall /old #unused",
+    "set /vault #ff0000 # red",
+    "setAcl /vault world:anyone:r # nobody's to change",
+    "getAcl /vault",
+  ];
+
+  expect(await cliWithInput(ensemble, script.join("\n"))).toMatch(/'world,'anyone\n: r\n$/);
+  expect(await ensemble.tree()).toEqual({ "/vault": "#ff0000" });
 });

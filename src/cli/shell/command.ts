@@ -82,7 +82,7 @@ export async function cliCommand(argv: readonly string[]): Promise<number> {
 
 /**
  * Runs the shell, or the single command in `argv`. See HELP for the options.
- * @returns the exit code: that of the last command
+ * @returns the exit code: that of the last command, or 1 if a script was run only in part
  */
 export async function runCli(argv: readonly string[], io: CliIo): Promise<number> {
   const errors = new Output(io.errors, { alwaysEscapes: true });
@@ -131,14 +131,19 @@ async function run(options: CliOptions, io: CliIo, errors: Output): Promise<numb
         : pipedLines(io.input);
 
       for await (const line of lines) {
+        // Nobody reads the output any more, and the input may never end.
+        if (output.isClosed && line !== "") return 1;
+
         await shell.line(line);
         endProgress();
 
         await untilPrinted();
-        if (shell.ended || output.isClosed) break;
+        if (shell.ended) break;
       }
     }
-    return shell.exitCode;
+
+    // A user at a terminal has seen each error, but the caller of a script sees only this code.
+    return shell.exitCode || (shell.hasFailed && !io.terminal ? 1 : 0);
   } finally {
     await shell.close();
   }

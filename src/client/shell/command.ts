@@ -57,10 +57,13 @@ export interface Command {
   readonly minWords: number;
 
   /**
-   * With more positional arguments than this, the command is rejected. Each command that changes
-   * something has this limit, because a surplus word usually is the rest of a path or a value.
+   * Only a comment may follow this many positional arguments. Each command that changes something
+   * has this limit, because a surplus word usually is the rest of a path or a value.
    */
   readonly maxWords?: number;
+
+  /** The position at which a `#` begins a comment. Default: `maxWords`. */
+  readonly commentFrom?: number;
 
   /** Runs the command. The shell prints what it throws. */
   run(scope: CommandScope, args: Arguments): Promise<void>;

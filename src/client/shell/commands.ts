@@ -184,6 +184,7 @@ const del: Command = {
   options: "v:",
   minWords: 1,
   maxWords: 2,
+  commentFrom: 1,
   async run(scope, args) {
     const [path, oldVersion] = args.words as [string, string?];
     if (oldVersion !== undefined) {

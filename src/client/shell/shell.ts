@@ -5,9 +5,13 @@
  */
 import { closestName } from "../../common/suggestion.ts";
 import {
+  BadVersion,
   type ClientOptions,
   type ClientPhase,
   connect,
+  NodeExists,
+  NoNode,
+  NotEmpty,
   type WatchedEvent,
   type ZooKeeper,
 } from "../index.ts";
@@ -68,6 +72,9 @@ const STATE_NAMES: Readonly<Record<ClientPhase, string>> = {
 /** `history` shows this many commands before itself. */
 const HISTORY_SHOWN = 10;
 
+/** Errors about the state of a node. Scripts expect them, as in "create unless it exists". */
+const EXPECTED_ERRORS = [NoNode, NodeExists, NotEmpty, BadVersion];
+
 /** Executes commands with one client at a time. It begins to connect when it is created. */
 export class Shell {
   readonly #options: ShellOptions;
@@ -81,6 +88,9 @@ export class Shell {
 
   /** Exit code of the last command. */
   exitCode = 0;
+
+  /** Whether any command so far was rejected, or failed with other than `EXPECTED_ERRORS`. */
+  hasFailed = false;
 
   constructor(options: ShellOptions) {
     this.#options = options;
@@ -120,7 +130,8 @@ export class Shell {
 
   /** Executes a typed line and adds it to the history. Never rejects. */
   async line(line: string): Promise<void> {
-    if (line.trim() === "") return;
+    const isBlankOrComment = /^\s*(#|$)/.test(line);
+    if (isBlankOrComment) return;
 
     // As in zkCli, `history` lists itself last, so the line is added before it runs.
     this.#history.push(line);
@@ -138,6 +149,7 @@ export class Shell {
       await command();
     } catch (error) {
       this.exitCode = error instanceof CliError ? error.exitCode : 1;
+      this.hasFailed ||= !EXPECTED_ERRORS.some((kind) => error instanceof kind);
       this.#options.printError(`${errorText(error)}\n`);
     }
   }
@@ -160,18 +172,24 @@ export class Shell {
     if (!this.#isAlive()) {
       this.#options.print("Not connected\n");
       this.exitCode = 1;
+      this.hasFailed = true;
       return;
     }
 
     const parsed = parseArguments(args, command.options);
     if (parsed.words.length < command.minWords) throw new CliError(`${name} ${command.usage}`);
-    if (parsed.words.length > (command.maxWords ?? Number.POSITIVE_INFINITY)) {
+
+    // zkCli ignores surplus words, so scripts have comments there. Other such words are mistakes.
+    const { maxWords = Number.POSITIVE_INFINITY, commentFrom = maxWords } = command;
+    const hasComment = parsed.words[commentFrom]?.startsWith("#") === true;
+    const words = hasComment ? parsed.words.slice(0, commentFrom) : parsed.words;
+    if (words.length > maxWords) {
       throw new CliError(
         `Too many arguments. Put quotes around one that contains spaces.\n${name} ${command.usage}`,
       );
     }
 
-    await command.run(this.#scope(), parsed);
+    await command.run(this.#scope(), { ...parsed, words });
   }
 
   /** Runs one of `OWN_COMMANDS`. */
