@@ -126,6 +126,7 @@ test("the zoo.cfg and the data of the next server are checked", async () => {
     works: containing(
       "server 2 in the ensemble of the servers 1, 2, 3",
       "port 2181 and port 2281 with TLS",
+      "Only this machine can reach the AdminServer",
     ),
     differs: containing("-Xmx1g", "snapCuont", "would start empty"),
     stops: containing("com.example.Provider", "ssl.ocsp", "/missing.jks"),
