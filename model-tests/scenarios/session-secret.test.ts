@@ -148,6 +148,32 @@ test("opting out gives new sessions Apache's passwords, and ends no session", as
   expect(await resumes(ensemble, ensemble.server(2), older)).toBe(true);
 });
 
+test("a server that has missed the end of the secret's use does not bring it back", async () => {
+  const { ensemble } = await serving(3);
+  const [first, second, away] = ensemble.servers as [SimServer, SimServer, SimServer];
+  await ensemble.run(2000);
+  const fileInUse = away.disk.files("snap").get("sessionSecret")!;
+  expect(String(fileInUse)).toContain(" used ");
+
+  const configure = (config: string) => () => {
+    for (const server of ensemble.servers) {
+      server.configure(configOf(server.id, [1, 2, 3], { servers: 3, config }));
+    }
+  };
+  await restart(ensemble, ensemble.servers, configure(OPT_OUT));
+
+  // The first server may run Apache ZooKeeper by now.
+  first.crash({ losesPower: false });
+  await ensemble.run(5000);
+  await restart(ensemble, [second, away], () => {
+    configure("preAllocSize=64")();
+    away.disk.put("snap", "sessionSecret", fileInUse);
+  });
+
+  expect(ensemble.leader()).toBe(away);
+  expect(isGuessable(await sessionAt(ensemble, away))).toBe(true);
+});
+
 test("no log message has the secret", async () => {
   const { ensemble, leader } = await serving(3);
   const { key } = leader.server!.member.secret;

@@ -13,8 +13,8 @@ export interface SessionSecret {
   readonly key: string;
 
   /**
-   * Whether the ensemble uses it for new sessions. It waits until every member can check such a
-   * password, because any other server would tell the client that its session has expired.
+   * Whether the ensemble uses it for new sessions, as its leader has last said. One of Apache's
+   * servers would tell the client of such a session that it has expired.
    */
   readonly isInUse: boolean;
 }
@@ -26,11 +26,27 @@ export interface SessionSecret {
  * @returns null if a secret must be generated
  */
 export function secretOfEpoch(stored: readonly (SessionSecret | null)[]): SessionSecret | null {
-  return stored.find((secret) => secret?.isInUse) ?? stored.find(Boolean) ?? null;
+  const secrets = stored.filter((secret) => secret !== null);
+  const key = (secrets.find(({ isInUse }) => isInUse) ?? secrets[0])?.key;
+  if (key === undefined) return null;
+
+  // A server that was down, or ran as Apache's, has missed it if the secret went out of use.
+  return { key, isInUse: secrets.every((secret) => secret.key !== key || secret.isInUse) };
 }
 
-/** What a server stores after its leader has sent `received`. A secret in use stays in use. */
-export function acceptSecret(stored: SessionSecret | null, received: SessionSecret): SessionSecret {
-  const isKnown = stored?.key === received.key && (stored.isInUse || !received.isInUse);
-  return isKnown ? stored : received;
+/** What a leader knows of the other members, including the observers. */
+export interface OtherMembers {
+  /** Whether one of them is connected as a follower or an observer, and is Apache's. */
+  readonly hasApacheLearner: boolean;
+
+  /** Whether each of them was Zoetrope's in its last vote since this process started. */
+  readonly haveAllVotedAsOurs: boolean;
+}
+
+/**
+ * Whether a leader puts or keeps the secret in use. An absent member or a vote does not end the
+ * use. A learner does, since whoever can pose as a learner could also ask for the secret.
+ */
+export function usesSecret({ isInUse }: SessionSecret, others: OtherMembers): boolean {
+  return !others.hasApacheLearner && (isInUse || others.haveAllVotedAsOurs);
 }

@@ -234,9 +234,11 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     return learners.map(({ handler }) => handler.secret);
   }
 
-  /** Puts the session secret to use once all members can check it, and tells the learners. */
+  /** Uses the session secret only while all members can check it, and tells the learners. */
   #shareSecret(): void {
-    this.services.secret?.useIfPossible();
+    const apacheLearners = this.learners().filter(({ handler }) => handler.version === APACHE);
+    this.services.secret?.reviewUse(apacheLearners.map(({ handler }) => handler.sid));
+
     for (const handler of this.streaming()) {
       if (handler.lacksSecret) this.ping(handler);
     }

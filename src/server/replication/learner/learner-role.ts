@@ -379,8 +379,9 @@ export class LearnerRole implements Upstream, AuthorityLink {
     const leadersIdentity = identityIn(String(data));
     if (leadersIdentity !== null) identity?.store(leadersIdentity);
 
-    // A ping also says when the secret for the passwords of sessions is put to use.
-    if (data !== null) secret?.store(secretIn(String(data)));
+    // A ping also says when the secret for the passwords of sessions goes in or out of use.
+    const leadersSecret = secretIn(String(data));
+    if (leadersSecret !== null) secret?.store(leadersSecret);
 
     // The leader counts the answer as a vote for that id, so the id is named once it is durable.
     const answer =

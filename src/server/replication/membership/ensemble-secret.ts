@@ -6,9 +6,9 @@
  * server's disk. A standalone server acts like a leader without learners.
  */
 import {
-  acceptSecret,
   type SessionSecret,
   secretOfEpoch,
+  usesSecret,
 } from "../../../../spec/ensemble/session-secret.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
 import type { Cryptography } from "../../../common/io/cryptography.ts";
@@ -36,6 +36,10 @@ export interface EnsembleSecretOptions {
 
 const KEY_BYTES = 32;
 
+const UNPROTECTED =
+  "Any client can take over any new session, as in Apache ZooKeeper, until all members run " +
+  "Zoetrope without zoetrope.apacheSessionPasswords.";
+
 export class EnsembleSecret implements RoleSecret, GeneratedSecret {
   readonly #options: EnsembleSecretOptions;
 
@@ -60,33 +64,31 @@ export class EnsembleSecret implements RoleSecret, GeneratedSecret {
     const secret = secretOfEpoch([this.stored, ...ofFollowers]) ?? this.#generate();
     if (secret === null) return;
 
-    const chosen = this.#usedIfPossible(secret);
-    this.store(chosen);
-
+    this.#storeAsLeader(secret, []);
     if (this.#isWanted && !this.isForNewSessions) {
-      const message =
-        "Any client can take over any session, as in Apache ZooKeeper, until all members run " +
-        "Zoetrope.";
-      this.#options.logger({ level: "info", message, data: { waitingFor: this.#lacking } });
+      const data = { waitingFor: this.#lacking };
+      this.#options.logger({ level: "info", message: UNPROTECTED, data });
     }
   }
 
-  useIfPossible(): void {
+  reviewUse(apacheLearners: readonly ServerId[]): void {
     const { stored } = this;
-    if (stored !== null) this.store(this.#usedIfPossible(stored));
+    if (stored !== null) this.#storeAsLeader(stored, apacheLearners);
   }
 
   store(received: SessionSecret | null): void {
-    if (received === null) return;
-
     const { storage, logger } = this.#options;
-    const { stored } = this;
-    const next = acceptSecret(stored, received);
-    if (next === stored) return;
+    const { stored, isForNewSessions: wasForNewSessions } = this;
+
+    // Live sessions may depend on the key, so it stays even under a leader that has none.
+    const next = received ?? (stored && { key: stored.key, isInUse: false });
+    if (next === null || (next.key === stored?.key && next.isInUse === stored.isInUse)) return;
 
     storage.writeSecret(next);
     if (this.isForNewSessions) {
       logger({ level: "info", message: "the passwords of new sessions depend on a secret" });
+    } else if (wasForNewSessions) {
+      logger({ level: "warn", message: UNPROTECTED });
     }
   }
 
@@ -103,16 +105,25 @@ export class EnsembleSecret implements RoleSecret, GeneratedSecret {
     return { key, isInUse: false };
   }
 
-  /** A standalone server may later get Apache's servers as members, so it decides nothing. */
-  #usedIfPossible(secret: SessionSecret): SessionSecret {
-    if (secret.isInUse || !this.#isWanted || this.#options.config.standalone) return secret;
-    return this.#lacking.length === 0 ? { ...secret, isInUse: true } : secret;
+  #storeAsLeader(secret: SessionSecret, apacheLearners: readonly ServerId[]): void {
+    const { config } = this.#options;
+
+    // Apache's servers may join a standalone server later, and the setting announces them.
+    const expectsApache = config.standalone || config.apacheSessionPasswords;
+    const others = {
+      hasApacheLearner: this.#otherMembers.some((id) => apacheLearners.includes(id)),
+      haveAllVotedAsOurs: this.#lacking.length === 0,
+    };
+    this.store({ key: secret.key, isInUse: !expectsApache && usesSecret(secret, others) });
   }
 
-  /** The other members, including observers, that may be unable to check the passwords. */
+  get #otherMembers(): ServerId[] {
+    const { config, membership } = this.#options;
+    return membership.current.servers.map(({ id }) => id).filter((id) => id !== config.serverId);
+  }
+
+  /** The members that may be unable to check the passwords. */
   get #lacking(): ServerId[] {
-    const { config, membership, versionOf } = this.#options;
-    const members = membership.current.servers.map(({ id }) => id);
-    return members.filter((id) => id !== config.serverId && (versionOf(id) ?? APACHE) === APACHE);
+    return this.#otherMembers.filter((id) => (this.#options.versionOf(id) ?? APACHE) === APACHE);
   }
 }

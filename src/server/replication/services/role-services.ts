@@ -176,10 +176,10 @@ export interface RoleSecret {
   /** This server begins to lead, or to run standalone: it stores the secret of its epoch. */
   choose(ofFollowers: readonly (SessionSecret | null)[]): void;
 
-  /** This server leads: it puts the secret to use if all members can check such passwords. */
-  useIfPossible(): void;
+  /** This server leads: it decides again whether new sessions depend on the secret. */
+  reviewUse(apacheLearners: readonly ServerId[]): void;
 
-  /** Stores what the leader has sent, if it has sent a secret. */
+  /** Stores what the leader has sent; null if the leader has no secret, as Apache's. */
   store(received: SessionSecret | null): void;
 }
 
