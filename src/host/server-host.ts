@@ -8,6 +8,7 @@
  * replies of one turn share a write to their socket, and its txns share an fsync.
  */
 
+import { join } from "node:path";
 import type { Zxid } from "../../spec/vocabulary.ts";
 import { messageOf, stackOf } from "../common/errors.ts";
 import type { Logger, LogMessage } from "../common/io/environment.ts";
@@ -16,6 +17,7 @@ import { onProgress, reportProgress } from "../common/progress.ts";
 import { TimeSlice } from "../common/time-slice.ts";
 import { PRODUCT_VERSION } from "../common/version.ts";
 import type { ParsedConfig, ServerConfig } from "../server/config/config.ts";
+import { SECRET_FILE } from "../server/persistence/identity-file.ts";
 import { firstZxidAfter } from "../server/persistence/new-history.ts";
 import type { LostLog } from "../server/persistence/storage-facts.ts";
 import { Server, type ServerOptions } from "../server/server.ts";
@@ -26,7 +28,8 @@ import { MembershipFiles } from "./config/membership-files.ts";
 import { syncExistingNames } from "./disk/directories.ts";
 import { lockDirectories } from "./disk/directory-lock.ts";
 import { claimDirectories, writeMarks } from "./disk/directory-marks.ts";
-import { diskDirs, NodeDisk } from "./disk/disk.ts";
+import { type DiskDirs, diskDirs, NodeDisk } from "./disk/disk.ts";
+import { closeToOthers } from "./disk/files.ts";
 import { LineFile } from "./disk/line-file.ts";
 import { replaceTree } from "./disk/replace-tree.ts";
 import { cryptography, environment } from "./environment.ts";
@@ -100,6 +103,7 @@ export async function runServer(
       member: config.standalone ? null : config,
     });
     await recordServerId(config);
+    protectSecret(dirs, logger);
     logStart(config, logger);
 
     if (config.auditEnabled) audit = openAuditLog(config, logger);
@@ -113,6 +117,17 @@ export async function runServer(
     // The program may go on, and try again with the same directories.
     release();
     throw error;
+  }
+}
+
+/** The previous release, or a copy, may have left the session secret readable for other users. */
+function protectSecret({ snap }: DiskDirs, logger: Logger): void {
+  const file = join(snap, SECRET_FILE);
+  try {
+    closeToOthers(file);
+  } catch (error) {
+    const message = "Other users may be able to read the session secret. Give it the mode 0600";
+    logger({ level: "warn", message, data: { file, reason: messageOf(error) } });
   }
 }
 

@@ -22,7 +22,7 @@ import { hasData } from "../../host/config/data-location.ts";
 import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
 import { loadConfig, readText } from "../../host/config/load-config.ts";
 import { makeDirectory } from "../../host/disk/directories.ts";
-import { readIfThere } from "../../host/disk/files.ts";
+import { readIfThere, writePrivateFile } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
 import { lastValueOf, parseProperties } from "../../server/config/properties.ts";
 import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
@@ -290,7 +290,7 @@ function writeWithFallback(file: string, text: string): string {
   for (const path of [file, fallback]) {
     try {
       makeDirectory(dirname(path));
-      writeFileSync(path, text, { mode: 0o600 });
+      writePrivateFile(path, text);
       return path;
     } catch (error) {
       failure ??= error;

@@ -7,7 +7,6 @@
  * input is a list of *incarnations*: runs of a server's process, from start to end.
  */
 
-import { writeFileSync } from "node:fs";
 import { stripVTControlCharacters } from "node:util";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
@@ -17,6 +16,7 @@ import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
 import { escapeControls } from "../../common/untrusted-text.ts";
+import { writePrivateFile } from "../../host/disk/files.ts";
 import { builtFile } from "../../host/http/built-file.ts";
 import { commandLine, type OptionsOf, runnable, UsageError } from "../command-line.ts";
 import { stdout } from "../output.ts";
@@ -107,7 +107,7 @@ async function writePage(file: string, recording: Recording): Promise<void> {
 
   try {
     // Only the owner may read the page, because it contains what the logs and traces contain.
-    writeFileSync(file, html, { mode: 0o600 });
+    writePrivateFile(file, html);
   } catch (error) {
     throw new UsageError(`${file} cannot be written: ${(error as Error).message}`);
   }

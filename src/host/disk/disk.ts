@@ -13,11 +13,12 @@
  */
 import { constants } from "node:fs";
 import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
-import { dirname, join, resolve, sep } from "node:path";
+import { basename, dirname, join, resolve, sep } from "node:path";
 import { promisify } from "node:util";
 import type { DiskArea, DiskEffect, DiskInput } from "../../common/io/disk-io.ts";
 import { COMMIT_MARK_COPY, COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { isTemporary } from "../../server/persistence/file-names.ts";
+import { SECRET_FILE } from "../../server/persistence/identity-file.ts";
 import { createDirectory, syncDirectory } from "./directories.ts";
 import { isErrno, listFiles } from "./directory-listing.ts";
 import { sizeOf, writeAll } from "./gathering-write.ts";
@@ -40,7 +41,7 @@ export interface Modes {
 
 /**
  * The directory keeps other users out. If the operator has created the directory, the files are as
- * readable as Apache ZooKeeper's.
+ * readable as Apache ZooKeeper's, except for the session secret.
  */
 export const SERVER_MODES: Modes = { file: 0o644, directory: 0o750 };
 
@@ -448,7 +449,8 @@ export class NodeDisk {
   /** @throws EEXIST if there is a file or a link with this path */
   async #create(path: string): Promise<OpenFile> {
     const flags = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
-    const create = () => open(path, flags, this.#modes.file);
+    const isSecret = basename(path).startsWith(SECRET_FILE);
+    const create = () => open(path, flags, isSecret ? OWNER_ONLY.file : this.#modes.file);
 
     // If the directory has been removed, the server has the last copy of its data in memory. It
     // must live on until the scrubber has written that to a snapshot.

@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import promises from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { copyPermissions } from "./files.ts";
+import { copyPermissions, writePrivateFile } from "./files.ts";
 
 function copyWhileChmodFails(code: string): Promise<void> {
   const directory = mkdtempSync(join(tmpdir(), "zoetrope-files-"));
@@ -29,4 +29,15 @@ test.for(["EPERM", "ENOTSUP"])("a volume may reject chmod with %s, as SMB does",
 
 test("a failing disk is not taken for such a volume", async () => {
   await expect(copyWhileChmodFails("EIO")).rejects.toThrow("EIO");
+});
+
+test("a private file is private even if it replaces one that others could read", () => {
+  const directory = mkdtempSync(join(tmpdir(), "zoetrope-files-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "jaas.conf");
+  writeFileSync(file, "");
+  chmodSync(file, 0o644);
+
+  writePrivateFile(file, "a password");
+  expect(statSync(file).mode & 0o777).toBe(0o600);
 });

@@ -1,8 +1,8 @@
 /**
  * Helpers for the small files beside the data and the configuration: replacing one atomically,
- * giving it the permissions of another, and reading one that may not exist.
+ * setting its permissions, and reading one that may not exist.
  */
-import { readFileSync, type Stats } from "node:fs";
+import { chmodSync, readFileSync, type Stats, statSync, writeFileSync } from "node:fs";
 import { chmod, chown, open, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
 import { codeOf, reason, StartError } from "../start-error.ts";
@@ -54,6 +54,23 @@ export async function copyPermissions({ uid, gid, mode }: Stats, file: string): 
   await chmod(file, rights).catch((error: unknown) => {
     if (!rejectsChmod(error)) throw error;
   });
+}
+
+/** Takes all rights to a file from its group and from other users, if the file exists. */
+export function closeToOthers(file: string): void {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  if (stats?.isFile() && (stats.mode & 0o077) !== 0) chmodSync(file, stats.mode & 0o700);
+}
+
+/** Writes a file that only its owner can read, as far as its volume allows that. */
+export function writePrivateFile(file: string, text: string): void {
+  // A file that exists already would keep its mode.
+  try {
+    closeToOthers(file);
+  } catch (error) {
+    if (!rejectsChmod(error)) throw error;
+  }
+  writeFileSync(file, text, { mode: 0o600 });
 }
 
 /**
