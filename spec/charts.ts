@@ -15,6 +15,7 @@ import { learnerHandlerMachine } from "./ensemble/learner-handler.machine.ts";
 import { loginMachine } from "./ensemble/login.machine.ts";
 import { observedServerMachine } from "./ensemble/observed-server.machine.ts";
 import { reconfigMachine } from "./ensemble/reconfig.machine.ts";
+import { standingMachine } from "./ensemble/standing.machine.ts";
 import {
   CLIENT_CONNECTION_EVENTS,
   CONTENDER_EVENTS,
@@ -31,6 +32,7 @@ import {
   SERVER_CONNECTION_EVENTS,
   SERVING_EVENTS,
   SESSION_EVENTS,
+  STANDING_EVENTS,
   STORAGE_EVENTS,
   SUSPICION_EVENTS,
   TRANSFER_EVENTS,
@@ -91,6 +93,13 @@ export const charts: readonly Chart[] = [
     sources: SUSPICION_EVENTS,
     origin:
       "Raft's PreVote and CheckQuorum; Omni-Paxos (EuroSys 2023); docs/design/failure-detection.md",
+  },
+  {
+    role: "Ensemble",
+    title: "Where a server's history comes from, and so what it is worth; one per server.",
+    machine: standingMachine,
+    sources: STANDING_EVENTS,
+    origin: "Not in Apache ZooKeeper; docs/design/lineage.md",
   },
   {
     role: "Ensemble",

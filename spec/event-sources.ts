@@ -12,6 +12,7 @@ import type { LearnerHandlerEvent } from "./ensemble/learner-handler.machine.ts"
 import type { LoginEvent } from "./ensemble/login.machine.ts";
 import type { ObservedServerEvent } from "./ensemble/observed-server.machine.ts";
 import type { ReconfigEvent } from "./ensemble/reconfig.machine.ts";
+import type { StandingEvent } from "./ensemble/standing.machine.ts";
 import type { PeerEvent } from "./peer/setup.ts";
 import type { ContenderEvent } from "./recipes/contender.machine.ts";
 import type { ForwardedWriteEvent } from "./serving/forwarded-write.machine.ts";
@@ -52,7 +53,6 @@ export const PEER_EVENTS: Sources<PeerEvent> = {
   SETTLED: "disk",
   LOG_APPENDED: "disk",
   ELECTED: "inside",
-  ENSEMBLE_FOUND: "wire",
   LEADER_MISSED: "clock",
   LEADER_CONNECTED: "wire",
   LEADER_CONNECT_FAILED: "wire",
@@ -91,10 +91,16 @@ export const ELECTION_EVENTS: Sources<ElectionEvent> = {
   NOTIFICATION: "wire",
   MEMBERSHIP_CHANGED: "inside",
   APPOINTED: "inside",
-  MEMBER_HEARD: "wire",
   CHANNEL_UP: "wire",
   CHANNEL_DOWN: "wire",
   EPOCH_ESTABLISHED: "inside",
+};
+
+export const STANDING_EVENTS: Sources<StandingEvent> = {
+  RECOVERED: "disk",
+  TREE_REPLACED: "wire",
+  EPOCH_BEGUN: "inside",
+  ACCEPTED: "inside",
 };
 
 export const LEARNER_HANDLER_EVENTS: Sources<LearnerHandlerEvent> = {

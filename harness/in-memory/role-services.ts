@@ -15,6 +15,7 @@ import type { LeaderServices } from "../../src/server/replication/leader/leader-
 import { PacketLink } from "../../src/server/replication/links/packet-link.ts";
 import { CommittedLog } from "../../src/server/replication/replica/committed-log.ts";
 import { Replica } from "../../src/server/replication/replica/replica.ts";
+import { OwnStanding } from "../../src/server/replication/services/own-standing.ts";
 import type { PeerChart } from "../../src/server/replication/services/peer-chart.ts";
 import { FIXED_MEMBERSHIP } from "../../src/server/replication/services/role-services.ts";
 import { Database } from "../../src/server/tree/database.ts";
@@ -45,6 +46,7 @@ export class TestRoleServices {
       quorum: { voters: [1, 2, 3] as ServerId[] },
       configText: "",
       membership: FIXED_MEMBERSHIP,
+      standing: new OwnStanding([], "member"),
       identity: null,
       secret: null,
       floor: null,

@@ -174,7 +174,7 @@ export class LeaseMapping {
 
     // Until its upgrade is committed, a local session needs no lease.
     const mayBeLocal = server.config.localSessionsEnabled && !session?.isCommitted;
-    if (!isServed[state] || peer.matches("looking.readOnly")) return undefined;
+    if (!isServed[state] || peer.hasTag("readOnly")) return undefined;
     if (mayBeLocal) {
       if (!this.#local.has(connection)) this.#options.leaveOut("local session");
       this.#local.add(connection);

@@ -161,7 +161,8 @@ export class ProcessProbe {
     // A damaged server leaves its files alone, so they may have writes of an earlier process that
     // are not synced.
     if (enters("looking") && !peer.context.damaged) claims.settled();
-    if (enters("looking.readOnly")) zab.shows(latest.establishedEpoch, this.#tree);
+    if (enters("looking.readOnly") || enters("leading.discovery.readOnly"))
+      zab.shows(latest.establishedEpoch, this.#tree);
 
     if (event === "LEADER_CONNECTED" && peer.matches("following")) {
       this.#watchLeader(server.member.roles.learner!.connection.link);

@@ -74,7 +74,7 @@ export const TOLERATED_ERRORS: readonly ToleratedError[] = [
   // Partitions can leave no server that could lead. The rule Progress fails if that is not true.
   { code: "HISTORY_ELSEWHERE", cause: "fault in the ensemble", afterMs: 1000 },
 
-  // An emptied server has no vote, so another fault at the same time can leave no quorum.
+  // An emptied server is no witness, so another fault at the same time can leave no quorum.
   { code: "EMPTY_SERVER", cause: "fault in the ensemble", afterMs: 1000 },
 
   // As in Apache, a server that has accepted a later epoch than its leader's stays out. The run

@@ -5,7 +5,6 @@
  * same data. Each cause can be used once.
  */
 
-import { NO_EPOCH } from "../../spec/vocabulary.ts";
 import type { TracedEvent } from "../../src/common/telemetry/trace.schema.ts";
 import type { AskedEffect } from "./chart-replay.ts";
 
@@ -46,8 +45,6 @@ export function factCausedBy(effect: AskedEffect, sid: unknown): string | null {
       return factOf("disk EPOCH_WRITTEN", "acceptedEpoch", effect["epoch"]);
     case "currentEpoch.write":
       return factOf("disk EPOCH_WRITTEN", "currentEpoch", effect["epoch"]);
-    case "vote.revoke":
-      return factOf("disk EPOCH_WRITTEN", "currentEpoch", NO_EPOCH);
     case "recovery.recovered":
       return factOf(
         "disk RECOVERED",

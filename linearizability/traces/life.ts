@@ -56,7 +56,12 @@ export class Life implements LinkOwner {
    */
   readonly #introduced = new Map<string, number>();
   /** Notifications that the election chart has requested and that were not sent yet. */
-  #votes: { readonly to: number; readonly vote: Vote; readonly settled: boolean }[] = [];
+  #votes: {
+    readonly to: number;
+    readonly vote: Vote;
+    readonly settled: boolean;
+    readonly observes?: true | undefined;
+  }[] = [];
   /** How far the server has come as a leader, according to the effects of its peer chart. */
   #epochAnnounced: number | null = null;
   #synchronizing = false;
@@ -448,8 +453,6 @@ export class Life implements LinkOwner {
       case "acceptedEpoch.write":
       case "currentEpoch.write":
         return this.#answers.forget(`snap/${effect.type.slice(0, -".write".length)}`);
-      case "vote.revoke":
-        return this.#answers.forget("snap/currentEpoch");
       case "packet.send":
         return this.#linkOf(name === "peer" ? "leader" : name).ask(effect);
       case "snapshot.take":
@@ -462,12 +465,13 @@ export class Life implements LinkOwner {
         }
         return;
       case "notification.answer": {
-        const { to, vote, settled } = effect as unknown as {
+        const { to, vote, settled, observes } = effect as unknown as {
+          observes?: true;
           to: number;
           vote: Vote;
           settled: boolean;
         };
-        this.#votes.push({ to, vote, settled });
+        this.#votes.push({ to, vote, settled, observes });
         return;
       }
       case "uncommitted.apply":
@@ -670,7 +674,8 @@ export class Life implements LinkOwner {
 
     const { vote } = asked;
     const wanted = [vote.leader, vote.zxid, vote.electionEpoch, vote.peerEpoch].join(" ");
-    const role = asked.settled ? this.#role(vote.leader) : "LOOKING";
+    const settledRole = asked.observes ? "OBSERVING" : this.#role(vote.leader);
+    const role = asked.settled ? settledRole : "LOOKING";
     if (asked.to !== to || wanted !== sentVote || role !== state) {
       this.refuse("asked-for", found, `${wanted} to ${asked.to}, ${role}`);
     }

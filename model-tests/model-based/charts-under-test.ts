@@ -13,6 +13,7 @@ import { learnerHandlerMachine } from "../../spec/ensemble/learner-handler.machi
 import { type LoginSettings, loginMachine } from "../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../spec/ensemble/observed-server.machine.ts";
 import { reconfigMachine } from "../../spec/ensemble/reconfig.machine.ts";
+import { standingMachine } from "../../spec/ensemble/standing.machine.ts";
 import { peerMachine } from "../../spec/peer/peer.machine.ts";
 import { MAX_CONNECT_ATTEMPTS } from "../../spec/peer/setup.ts";
 import { contenderMachine } from "../../spec/recipes/contender.machine.ts";
@@ -42,7 +43,6 @@ import {
   ElectionHarness,
   type ElectionVariant,
   electionAlphabet,
-  lookOf,
 } from "./harnesses/election-harness.ts";
 import {
   HANDLER_INIT_LIMIT_MS,
@@ -57,7 +57,12 @@ import {
   ObservedServerHarness,
   observedAlphabet,
 } from "./harnesses/observed-server-harness.ts";
-import { OUTVOTED, type PeerVariant, peerAlphabet } from "./harnesses/peer-alphabet.ts";
+import {
+  electedEvent,
+  OUTVOTED,
+  type PeerVariant,
+  peerAlphabet,
+} from "./harnesses/peer-alphabet.ts";
 import {
   DAMAGED,
   EMPTY,
@@ -71,6 +76,7 @@ import { RECONFIG_INPUT, ReconfigHarness, reconfigAlphabet } from "./harnesses/r
 import { recoveryScripts } from "./harnesses/recovery-disks.ts";
 import { ServingHarness, servingAlphabet } from "./harnesses/serving-harness.ts";
 import { SessionHarness, sessionAlphabet } from "./harnesses/session-harness.ts";
+import { StandingHarness, standingAlphabet } from "./harnesses/standing-harness.ts";
 import {
   REPAIRS_DO_NOT_HELP,
   StorageChartHarness,
@@ -144,7 +150,7 @@ function rolesKeepEnding(): EventObject[][] {
   const losesTree = [
     elected,
     connected,
-    { type: "LEADERINFO", epoch: USED.acceptedEpoch },
+    { type: "LEADERINFO", epoch: USED.acceptedEpoch, checksWitnesses: false },
     { type: "SNAP", zxid: makeZxid(1, 9) },
     lost,
     recoveredFrom(USED),
@@ -153,8 +159,8 @@ function rolesKeepEnding(): EventObject[][] {
   // The link of the learner that ends a leader's role reports its own end only afterwards.
   const epoch = USED.acceptedEpoch + 1;
   const meetsNewerHistory = [
-    { type: "ELECTED", leader: 2 },
-    { type: "LEARNER_JOINED", from: 1, voter: true, acceptedEpoch: 0 },
+    electedEvent(2, recoveredFrom(USED), { ...three, self: 2 }),
+    { type: "LEARNER_JOINED", from: 1, voter: true, acceptedEpoch: 1, standing: "member" },
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch },
     { type: "EPOCH_ACKED", from: 1, voter: true, currentEpoch: epoch, lastZxid: 0 },
   ];
@@ -171,6 +177,15 @@ const OUTVOTED_WHILE_LOOKING = [
   { type: "LEADER_LOST", reason: OUTVOTED },
 ];
 
+/** The leader does not check for witnesses, so the empty server withholds its promise. */
+const DOUBTED_LEADER = [
+  recoveredFrom(EMPTY),
+  { type: "ELECTED", leader: 3, doubtsLeader: true },
+  { type: "LEADER_CONNECTED" },
+  { type: "LEADERINFO", epoch: 2, checksWitnesses: false },
+  { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 2 },
+];
+
 function electionSetting(name: string, minPairs: number, variant: ElectionVariant): Setting {
   const { self, voters } = variant;
   return {
@@ -179,9 +194,8 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
     input: { self, quorum: { voters } },
     alphabet: electionAlphabet(variant),
     memory: (snapshot) => {
-      const { ballots, unreachable, heardFrom, hasSeenHistory } =
-        snapshot.context as ElectionContext;
-      return `${Object.keys(ballots)} ${unreachable.length} ${hasSeenHistory || heardFrom}`;
+      const { ballots, unreachable } = snapshot.context as ElectionContext;
+      return `${Object.keys(ballots)} ${unreachable.length}`;
     },
     // Votes arrive through channels; those of servers with smaller ids arrive only after LOOK has
     // opened the connection.
@@ -190,9 +204,13 @@ function electionSetting(name: string, minPairs: number, variant: ElectionVarian
   };
 }
 
-function pathsThatOpenChannels(variant: ElectionVariant): EventObject[][] {
-  const { self, voters, observers } = variant;
-  const look = lookOf(variant);
+function pathsThatOpenChannels({
+  self,
+  voters,
+  observers,
+  zxid,
+}: ElectionVariant): EventObject[][] {
+  const look = { type: "LOOK", zxid, currentEpoch: 1 };
   const up = [...voters, ...observers]
     .filter((id) => id !== self)
     .map((peer) => ({ type: "CHANNEL_UP", peer }));
@@ -288,12 +306,6 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         voters: [1, 2, 3],
         observers: [],
         zxid: -1,
-      }),
-      electionSetting("an empty voter", 100, {
-        self: 2,
-        voters: [1, 2, 3],
-        observers: [],
-        zxid: 0,
       }),
       electionSetting("an observer", 50, { self: 1, voters: [2, 3, 4], observers: [1], zxid: 5 }),
       electionSetting("the only voter", 3, { self: 1, voters: [1], observers: [4], zxid: 5 }),
@@ -442,6 +454,19 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     ],
   },
   {
+    machine: standingMachine,
+    object: "OwnStanding",
+    settings: [
+      {
+        name: "a server",
+        minPairs: 100,
+        input: undefined,
+        alphabet: standingAlphabet,
+        harness: () => new StandingHarness(),
+      },
+    ],
+  },
+  {
     machine: writeAccessMachine,
     object: "WriteFence",
     settings: [
@@ -540,6 +565,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         kind: "participant",
         disk: EMPTY,
       }),
+      {
+        ...peerSetting("an empty voter beside Apache's leader", 5, {
+          ...three,
+          self: 2,
+          kind: "participant",
+          disk: EMPTY,
+        }),
+        alphabet: () => [],
+        seeds: [DOUBTED_LEADER],
+      },
       peerSetting("a voter of five", 400, {
         ...three,
         self: 2,

@@ -23,6 +23,7 @@ const FAMILIES: Readonly<Record<string, () => Promise<readonly Search[]>>> = {
   contender: async () => (await import("./contender-model.ts")).CONTENDER_SEARCHES,
   sessions: async () => (await import("./sessions/sessions-searches.ts")).SESSIONS_SEARCHES,
   servers: async () => (await import("./servers/servers-searches.ts")).SERVERS_SEARCHES,
+  disks: async () => (await import("./disks/disks-searches.ts")).DISKS_SEARCHES,
 };
 
 /** The family of a search's name. For the name of a family, that is the name itself. */

@@ -1,10 +1,11 @@
-/** An empty server must not help to elect a server that lacks writes (docs/design/lineage.md). */
+/** The absent and the empty voters must not be a quorum (spec/ensemble/witnesses.ts). */
 import { expect, test } from "vitest";
+import { directoryOn } from "../../harness/in-memory/data-directories.ts";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";
-import { NO_EPOCH } from "../../spec/vocabulary.ts";
+import { forgetVoters } from "../../src/cli/backup/membership.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
-import { serving } from "./serving-ensemble.ts";
+import { epochOf, serving } from "./serving-ensemble.ts";
 
 const SEEDS = testSeeds(4, Number(process.env["TEST_SEED"] ?? 1));
 
@@ -17,6 +18,16 @@ function wipe({ disk }: SimServer): void {
     for (const file of [...disk.files(area).keys()]) disk.remove(area, file);
   }
 }
+
+function initialize({ disk }: SimServer): void {
+  disk.put("data", "initialize", Buffer.alloc(0));
+}
+
+async function expectNobodyToServe(ensemble: ScenarioEnsemble): Promise<void> {
+  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+}
+
+const troublesOf = ({ server }: SimServer): string => server!.view.troubles().join();
 
 async function write(ensemble: ScenarioEnsemble, path: string): Promise<void> {
   const zk = ensemble.client();
@@ -62,7 +73,7 @@ test.for(CASES)(
       server.start();
       await ensemble.run(ensemble.random.pick([0, 5, 3000]));
     }
-    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+    await expectNobodyToServe(ensemble);
     expect(ensemble.complaints().join()).toMatch(/force-new-ensemble.*EMPTY_SERVER/);
 
     for (const server of absent) server.start();
@@ -92,41 +103,125 @@ test("an emptied server shows read-only clients no empty tree", async () => {
   expect(emptied[0]!.server!.view.mode()).toBeNull();
 });
 
-test("a crash after the leader's tree is stored does not bring the vote back", async () => {
-  const { ensemble, followers } = await serving(3);
-  const emptied = followers[0]!;
-  await write(ensemble, "/node");
-  stop(emptied);
-  wipe(emptied);
+test("an emptied server that crashes before it has stored its epoch is no witness", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
+  const copying = emptied[0]!;
+  for (const server of [behind, ...absent]) server.start();
+  await ensemble.until(() => ensemble.serving().length === 2, 10_000);
 
-  emptied.start();
-  const state = () => emptied.server?.member.peer.state ?? "";
+  copying.start();
+  const state = () => copying.server?.member.peer.state ?? "";
   await ensemble.until(() => state().endsWith("persistingCurrentEpoch"), 5000);
   stop(...ensemble.servers);
 
-  emptied.start();
-  await ensemble.until(() => state() === "looking.voting", 5000);
-  expect(emptied.server!.database.lastProcessedZxid).toBeGreaterThan(0);
-  expect(emptied.server!.member.peer.context.currentEpoch).toBe(NO_EPOCH);
+  for (const server of [behind, copying]) server.start();
+  await expectNobodyToServe(ensemble);
+  expect(copying.server!.database.lastProcessedZxid).toBeGreaterThan(0);
+  expect(troublesOf(behind)).toContain(`Empty: server ${copying.id}.`);
 });
 
-test("a restart does not give an emptied server its vote back, but `initialize` does", async () => {
-  const { ensemble, behind, emptied } = await afterOutage(1, 3);
+test("a wait uses up no epochs, and each waiting server names who is missing or empty", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
   const present = [behind, ...emptied];
   for (const server of present) server.start();
-  await ensemble.run(500);
+  await ensemble.run(3000);
 
-  stop(...present);
-  wipe(behind);
+  const who = `Missing: server ${absent[0]!.id}. Empty: server ${emptied[0]!.id}.`;
+  for (const server of present) expect(troublesOf(server)).toContain(who);
+
+  await ensemble.run(100_000);
+  expect(ensemble.complaints()).toHaveLength(present.length);
+  absent[0]!.start();
+  await expectAllToServe(ensemble, "/late");
+  expect(epochOf(behind)).toBeLessThan(4);
+});
+
+test.for(["behind", "emptied"])(
+  "force-new-ensemble on the %s server ends the wait",
+  async (which) => {
+    const { ensemble, behind, emptied } = await afterOutage(1, 3);
+    for (const server of [behind, ...emptied]) server.start();
+    await ensemble.run(3000);
+
+    const forced = which === "behind" ? behind : emptied[0]!;
+    stop(forced);
+    await forgetVoters(directoryOn(forced.disk), { hasOtherVoters: true });
+    forced.start();
+    await ensemble.until(() => ensemble.serving().length === 2, 3000);
+
+    // The command counts only once.
+    stop(...ensemble.servers);
+    wipe(emptied[0]!);
+    for (const server of [behind, ...emptied]) server.start();
+    await expectNobodyToServe(ensemble);
+  },
+);
+
+test.for([1, 2])("`initialize` on server %i lets two of three new servers begin", async (id) => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
+  const present = ensemble.servers.slice(0, 2);
   for (const server of present) server.start();
-  await ensemble.run(10_000);
-  expect(ensemble.serving()).toEqual([]);
-  expect(JSON.stringify(ensemble.complaints())).toContain("`initialize`");
+  await expectNobodyToServe(ensemble);
+  expect(ensemble.complaints()).toEqual([]);
 
-  stop(...emptied);
-  emptied[0]!.disk.put("data", "initialize", Buffer.alloc(0));
-  emptied[0]!.start();
-  await ensemble.until(() => ensemble.serving().length === 2, 10_000);
+  const declared = ensemble.server(id);
+  stop(declared);
+  initialize(declared);
+  declared.start();
+  await ensemble.until(() => ensemble.serving().length === 2, 3000);
+  expect([...declared.disk.files("data").keys()]).toEqual([]);
+});
+
+test("`initialize` at every start does not let an emptied server stand in for an absent one", async () => {
+  const { ensemble, behind, emptied } = await afterOutage(1, 3);
+  for (const server of [behind, ...emptied]) {
+    initialize(server);
+    server.start();
+  }
+
+  await expectNobodyToServe(ensemble);
+  const warned = ensemble.logMessages.filter(
+    ({ logMessage }) => logMessage.data?.["code"] === "NOT_NEW",
+  );
+  expect(warned.map(({ server }) => server)).toEqual([behind.id]);
+});
+
+test("with `initialize`, two empty servers take the data of the third", async () => {
+  const { ensemble, followers } = await serving(3);
+  await write(ensemble, "/node");
+  stop(...ensemble.servers);
+  for (const server of followers) {
+    wipe(server);
+    initialize(server);
+  }
+
+  // The server with the data starts first. Otherwise the two would be the new ensemble.
+  for (const server of ensemble.servers) {
+    if (!followers.includes(server)) server.start();
+  }
+  await ensemble.run(1000);
+  for (const server of followers) server.start();
+  await expectAllToServe(ensemble, "/node");
+});
+
+test("empty servers whose files say that they have no vote begin a new ensemble", async () => {
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
+  for (const { disk } of ensemble.servers) disk.put("snap", "currentEpoch", Buffer.from("-1"));
+
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 3, 3000);
+});
+
+test("a corrupt server keeps its files while the leader has only an empty follower", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
+  const { disk } = absent[0]!;
+  const [name, bytes] = [...disk.files("log")].find(([file]) => file.startsWith("log."))!;
+  disk.put("log", name, Buffer.from(bytes).fill(0xff, 40, 41));
+
+  for (const server of [behind, ...emptied, ...absent]) server.start();
+  await expectNobodyToServe(ensemble);
+  expect(absent[0]!.server!.view.damage()).not.toBeNull();
+  expect([...disk.files("log").keys()]).toContain(name);
 });
 
 test("one of two servers can be replaced, because the other has all writes", async () => {
@@ -154,9 +249,6 @@ async function beforeGrowth(seed: number, from: number, to: number, settings = "
   return { ensemble, old: ensemble.servers.slice(0, from), added: ensemble.servers.slice(from) };
 }
 
-const hasSeenHistory = ({ server }: SimServer) =>
-  server!.member.election!.chart.context.hasSeenHistory;
-
 /** With the last seed, three servers that grow to seven wait in discovery for the added ones. */
 const GROWTHS = [...SEEDS, 402_872].flatMap((seed) => [
   { seed, from: 1, to: 3 },
@@ -169,8 +261,7 @@ test.for(GROWTHS)(
     const { ensemble, old } = await beforeGrowth(seed, from, to);
     stop(...old);
 
-    // The added servers alone are a quorum, so the old ones start first.
-    for (const server of ensemble.servers) {
+    for (const server of ensemble.random.shuffled(ensemble.servers)) {
       server.start();
       await ensemble.run(ensemble.random.pick([0, 500]));
     }
@@ -192,70 +283,76 @@ test.for(GROWTHS)(
   },
 );
 
-test.for([1, 3])("added servers wait for %i old ones that they have heard of", async (from) => {
+test.for([
+  { from: 1, to: 5 },
+  { from: 3, to: 7 },
+])(
+  "$from old servers take over from added ones at once, while one of $to is absent",
+  async ({ from, to }) => {
+    const { ensemble, old, added } = await beforeGrowth(1, from, to);
+    stop(...old);
+    for (const server of added) server.start();
+    stop(from === 1 ? added[0]! : old[0]!);
+    await ensemble.run(3000);
+    expect(ensemble.serving()).toEqual([]);
+
+    for (const server of from === 1 ? old : old.slice(1)) server.start();
+    await ensemble.until(() => ensemble.serving().length === to - 1, 3000);
+  },
+);
+
+test.for([1, 3])("added servers wait for %i old ones, however long those load", async (from) => {
   const { ensemble, old, added } = await beforeGrowth(1, from, 2 * from + 1);
   stop(...old);
-  old[0]!.start();
+  for (const server of ensemble.servers) server.start();
+  for (const server of old) server.isDiskStalled = true;
 
-  // The old server stops before any of the added ones has its data.
-  for (const server of added) server.start();
-  await ensemble.until(() => added.every(hasSeenHistory), 1000);
-  stop(old[0]!);
+  await expectNobodyToServe(ensemble);
+  await expectNobodyToServe(ensemble);
+  expect(
+    ensemble.logMessages.some(({ logMessage }) => logMessage.data?.["code"] === "EMPTY_SERVER"),
+  ).toBe(true);
 
-  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
-  expect(added[0]!.server!.view.troubles().join()).toContain("Start the members that have data");
-
-  for (const server of old) server.start();
+  for (const server of old) server.isDiskStalled = false;
   await expectAllToServe(ensemble, "/node");
   expect(added[0]!.server!.view.troubles()).toEqual([]);
 });
 
-test("added servers remember an old one that they have met while their disks were slow", async () => {
-  const { ensemble, old, added } = await beforeGrowth(1, 1, 3);
-  stop(...old);
-  for (const server of ensemble.servers) server.start();
-  for (const server of added) server.isDiskStalled = true;
-  await ensemble.run(3000);
+const FIRST_LEADERS = [
+  { start: "new servers", from: 0, to: 3 },
+  { start: "a standalone server that grows", from: 1, to: 3 },
+  { start: "three servers that grow", from: 3, to: 7 },
+];
 
-  stop(...old);
-  for (const server of added) server.isDiskStalled = false;
-  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
+test.for(FIRST_LEADERS)(
+  "the first leader of $start may crash after storing its epoch",
+  async ({ from, to }) => {
+    const ensemble =
+      from === 0
+        ? new ScenarioEnsemble({ seed: 1, servers: to, config: "preAllocSize=64" })
+        : (await beforeGrowth(1, from, to)).ensemble;
+    stop(...ensemble.servers);
+    for (const server of ensemble.servers) server.start();
 
-  old[0]!.start();
-  await expectAllToServe(ensemble, "/node");
-});
+    // The followers store nothing from here on.
+    const leads = ({ server }: SimServer) => server!.member.peer.matches("leading.synchronization");
+    await ensemble.until(() => ensemble.servers.some(leads), 5000);
+    const leader = ensemble.servers.find(leads)!;
+    for (const server of ensemble.servers) server.isDiskStalled = server !== leader;
+    await ensemble.run(100);
+    const { currentEpoch, newEpoch } = leader.server!.member.peer.context;
+    expect(currentEpoch).toBe(newEpoch);
 
-test("added servers wait while the old one loads its data", async () => {
-  const { ensemble, old, added } = await beforeGrowth(1, 1, 3);
-  stop(...old);
-  old[0]!.start();
-  old[0]!.isDiskStalled = true;
-  for (const server of added) server.start();
-
-  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
-  expect(added[0]!.server!.view.troubles().join()).toContain("the vote of server 1, which may");
-
-  old[0]!.isDiskStalled = false;
-  await expectAllToServe(ensemble, "/node");
-});
-
-test.for([0, 30_000, 60_000, 75_000])(
-  "new servers that start %i ms apart wait only a minute for a silent voter",
-  async (apartMs) => {
-    const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
-    const [silent, late, early] = ensemble.servers as [SimServer, SimServer, SimServer];
-    silent.start();
-    silent.isDiskStalled = true;
-    early.start();
-    await ensemble.run(apartMs);
-
-    late.start();
-    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 55_000)).toBe(false);
-    expect(await ensemble.untilOrTimeout(() => ensemble.serving().length === 2, 15_000)).toBe(true);
+    for (const server of ensemble.servers) {
+      server.crash({ losesPower: true });
+      server.isDiskStalled = false;
+    }
+    for (const server of ensemble.servers) server.start();
+    await expectAllToServe(ensemble, from === 0 ? "/" : "/node");
   },
 );
 
-test("added servers show read-only clients no empty tree once they have heard of data", async () => {
+test("added servers show read-only clients no empty tree", async () => {
   const { ensemble, old, added } = await beforeGrowth(1, 3, 7, "readonlymode.enabled=true");
   stop(...old);
   old[0]!.start();
@@ -264,16 +361,4 @@ test("added servers show read-only clients no empty tree once they have heard of
 
   expect(old[0]!.server!.view.mode()).toBe("read-only");
   expect(added[0]!.server!.view.mode()).toBeNull();
-});
-
-test("added servers elect nobody after their running ensemble has stopped", async () => {
-  // The first leader of an ensemble was empty when it was elected, and its votes still say so.
-  const { ensemble, old, added } = await beforeGrowth(1, 3, 7);
-  for (const server of added) server.start();
-  await ensemble.until(() => added.every(hasSeenHistory), 1000);
-  stop(...old);
-  expect(await ensemble.untilOrTimeout(() => ensemble.serving().length > 0, 40_000)).toBe(false);
-
-  for (const server of old) server.start();
-  await expectAllToServe(ensemble, "/node");
 });

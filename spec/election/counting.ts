@@ -9,14 +9,16 @@
  * Servers can have different configurations while the membership changes. A notification then also
  * carries the quorum rule of its sender.
  */
+import { type Standing, standingShownBy } from "../ensemble/standing.ts";
+import { hasWitnesses } from "../ensemble/witnesses.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../quorum.ts";
 import {
   type Epoch,
+  epochOf,
   NO_ZXID,
   type PeerState,
   type ServerId,
   type Vote,
-  ZERO_ZXID,
   type Zxid,
 } from "../vocabulary.ts";
 import { type Ballot, beats, sameSettledVote, sameVote } from "./vote-order.ts";
@@ -62,23 +64,11 @@ export interface ElectionContext extends ElectionInput {
    */
   readonly needsFinalizeWait: boolean;
 
-  /** Whether a member has shown that the ensemble has a history. This lasts until a restart. */
-  readonly hasSeenHistory: boolean;
-
-  /** The members that this server has heard from since its start, if it is empty. */
-  readonly heardFrom: readonly ServerId[];
-
   /** The voters whose election channel is known to be down. */
   readonly unreachable: readonly ServerId[];
 
   /** The time until this server repeats its vote. It doubles with each repetition. */
   readonly resendIntervalMs: number;
-
-  /**
-   * The sum of these intervals since this server's start. If each election counted anew, servers
-   * that have started at different times would seldom be done with waiting at the same time.
-   */
-  readonly waitedMs: number;
 }
 
 export type ElectionEvent =
@@ -95,11 +85,6 @@ export type ElectionEvent =
     }
   /** Votes have not decided the election, and heartbeats show who can lead (spec/suspicion). */
   | { readonly type: "APPOINTED"; readonly vote: Vote }
-  /**
-   * A member has sent a notification, which may or may not count. It is reported only to a server
-   * that may be empty, and only if that learns something from it.
-   */
-  | { readonly type: "MEMBER_HEARD"; readonly from: ServerId; readonly showsHistory: boolean }
   /** The connection to the election port of `peer` has opened, or has failed. */
   | { readonly type: "CHANNEL_UP"; readonly peer: ServerId }
   | { readonly type: "CHANNEL_DOWN"; readonly peer: ServerId }
@@ -157,57 +142,11 @@ export function isValidVote(context: ElectionContext, event: Notification): bool
 }
 
 /**
- * Whether this server is a voter whose disk came back empty. It may have helped to commit txns that
- * it no longer has, so its vote must not make anybody leader. It waits until the others have
- * elected a leader, and joins that leader (ZOOKEEPER-261, -2325).
+ * Whether this server is a voter with the standing `lost` (spec/ensemble/standing.ts). It waits
+ * until the others have elected a leader, and joins that leader (ZOOKEEPER-261, -2325).
  */
 export function hasLostHistory({ quorum, self, initialVote }: ElectionContext): boolean {
   return isVoter(quorum, self) && initialVote.zxid === NO_ZXID;
-}
-
-// --- Empty candidates
-
-/** Whether the candidate has no txn, and has never had a leader's history. */
-export function isEmptyCandidate({ zxid, peerEpoch }: Vote): boolean {
-  return zxid === ZERO_ZXID && peerEpoch === 0;
-}
-
-/** Whether the vote shows that some server has a history. */
-export function showsHistory(vote: Vote): boolean {
-  return vote.zxid !== NO_ZXID && !isEmptyCandidate(vote);
-}
-
-/** How long a silent voter can delay the election of an empty server. Most trees load sooner. */
-const MAX_WAIT_FOR_SILENT_VOTER_MS = 60_000;
-
-/** The voters that have not been found unreachable, and have said nothing. They may be loading. */
-export function silentVoters({
-  quorum,
-  self,
-  heardFrom,
-  unreachable,
-}: ElectionContext): ServerId[] {
-  return votersOf(quorum).filter((id) => ![self, ...heardFrom, ...unreachable].includes(id));
-}
-
-/**
- * Whether this server may decide for the candidate. Servers that were added to zoo.cfg can be a
- * quorum by themselves. If they elected one of their own, there would be a second, empty ensemble.
- */
-export function mayElect(context: ElectionContext, vote: Vote): boolean {
-  // A vote for this server may stem from before it was emptied.
-  const candidate = vote.leader === context.self ? context.initialVote : vote;
-  if (!isEmptyCandidate(candidate)) return true;
-
-  // If a server with a history followed, its notifications would no longer show that history.
-  if (context.hasSeenHistory || showsHistory(context.initialVote)) return false;
-
-  // An observer, or a voter that has lost its history, adds nothing to a leader's quorum.
-  if (context.initialVote.zxid === NO_ZXID) return true;
-
-  // The vote shows that its candidate is empty, so that one need not speak itself.
-  const awaitsNobody = silentVoters(context).every((id) => id === vote.leader);
-  return awaitsNobody || context.waitedMs >= MAX_WAIT_FOR_SILENT_VOTER_MS;
 }
 
 // --- Votes of looking servers
@@ -256,11 +195,8 @@ function quorumAgrees(
   });
 }
 
-/** Whether a quorum votes as this server does, for a candidate that it may elect. */
-export function candidateHasQuorum(context: ElectionContext): boolean {
-  const { quorum, ballots, proposal } = context;
-  if (!mayElect(context, proposal)) return false;
-
+/** Whether a quorum votes as this server does. */
+export function candidateHasQuorum({ quorum, ballots, proposal }: ElectionContext): boolean {
   return quorumAgrees(quorum, ballots, (vote) => sameVote(vote, proposal));
 }
 
@@ -352,7 +288,37 @@ export function leadsByItsOwnConfiguration(context: ElectionContext, event: Noti
   });
 }
 
+/**
+ * Whether the election alone shows that the elected leader has its witnesses. A vote tells only the
+ * history of its candidate, so the other voters count as empty. A leader of Apache's does not check
+ * for witnesses, so a follower that is none relies on this.
+ */
+export function showsWitnesses(context: ElectionContext, own: Standing): boolean {
+  const { self, quorum, proposal, ballots, outOfElection } = context;
+  const { leader } = proposal;
+
+  const agreeing = Object.entries({ ...ballots, ...outOfElection })
+    .filter(([, { vote }]) => vote.leader === leader)
+    .map(([id]) => [id, "empty"] as const);
+  const present = {
+    ...Object.fromEntries(agreeing),
+    [self]: own,
+    [leader]: standingShownBy(proposal),
+  };
+
+  return hasWitnesses(leader, [{ quorum, isUsed: epochOf(proposal.zxid) > 0 }], present);
+}
+
 // --- Votes that arrive after this server has decided
+
+/**
+ * Whether this server must not count for the sender as a follower of its leader. A corrupt server
+ * gives up its files when a quorum names a leader. A server that has no leader's history itself
+ * must not count for that, or the two could give up the last copies of a txn.
+ */
+export function isNoWitnessFor({ initialVote }: ElectionContext, { vote }: Notification): boolean {
+  return initialVote.peerEpoch <= 0 && vote.zxid === NO_ZXID;
+}
 
 /**
  * Whether the vote of a looking server shows that it does not support the leader that this server

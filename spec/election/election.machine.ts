@@ -9,10 +9,9 @@
  * in *rounds*, so that delayed votes of an earlier one are not counted. A server that has decided
  * is *settled*. One that starts late learns the leader from a quorum of settled servers.
  *
- * Differences from Apache ZooKeeper: if every voter has either voted for the candidate or is known
+ * Difference from Apache ZooKeeper: if every voter has either voted for the candidate or is known
  * to be unreachable, the server decides without the finalize wait
- * (docs/differences/replication.md). And no empty server is elected while another one may have a
- * history (docs/differences/membership.md).
+ * (docs/differences/replication.md).
  *
  * Sources: FastLeaderElection (lookForLeader, WorkerReceiver); Medeiros, "ZooKeeper's atomic
  * broadcast protocol". Diagram: docs/charts/election.svg.
@@ -43,9 +42,9 @@ import {
   hasLostHistory,
   isAmongNonVoters,
   isEligibleVote,
+  isNoWitnessFor,
   isValidVote,
   leadsByItsOwnConfiguration,
-  mayElect,
   type Notification,
   namesUnexpectedCandidate,
   opposesLeader,
@@ -76,12 +75,16 @@ export type ElectionEffect =
       readonly vote: Vote;
       readonly to?: readonly ServerId[];
     }
-  /** Sends the vote to one server. `settled`: this server has finished its election. */
+  /**
+   * Sends the vote to one server. `settled`: this server has finished its election. `observes`: it
+   * must not count as a follower.
+   */
   | {
       readonly type: "notification.answer";
       readonly to: ServerId;
       readonly vote: Vote;
       readonly settled: boolean;
+      readonly observes?: true;
     }
   /** Opens channels to voters that have none. */
   | { readonly type: "channels.connect" }
@@ -151,13 +154,13 @@ function witnessesToAsk(context: ElectionContext, event: Notification): readonly
 }
 
 /** The action that tells the sender of a notification our vote, and whether we have decided. */
-function answer({ settled }: { settled: boolean }) {
+function answer(as: { settled: boolean; observes?: true }) {
   return {
     type: "notification.answer",
     params: ({ context, event }: { context: ElectionContext; event: Notification }) => ({
       to: event.from,
       vote: context.proposal,
-      settled,
+      ...as,
     }),
   } as const;
 }
@@ -193,10 +196,6 @@ export const electionMachine = setup({
       isSameRoundVote(context, event) && candidateHasQuorum(afterVote(context, event)),
     voteOfThisRound: ({ context, event }) => isSameRoundVote(context, event),
 
-    // Settled servers
-    senderFollowsEmptyServer: ({ context, event }) =>
-      isNotification(event, "FOLLOWING", "LEADING") && !mayElect(context, event.vote),
-
     // Settled servers with another configuration
     otherConfigurationHasLeader: ({ context, event }) =>
       isNotification(event, "FOLLOWING", "LEADING") && leadsByItsOwnConfiguration(context, event),
@@ -227,13 +226,12 @@ export const electionMachine = setup({
     quorumLost: ({ context }) => !candidateHasQuorum(context),
     noBetterVoteExpected: ({ context }) => expectsNoBetterVote(context),
 
-    mayElectAppointee: ({ context, event }) =>
-      event.type === "APPOINTED" && mayElect(context, event.vote),
-
     // Notifications after this server has decided
     senderIsLooking: ({ event }) => isNotification(event, "LOOKING"),
     opposesLeader: ({ context, event }) =>
       isNotification(event, "LOOKING") && opposesLeader(context, event),
+    isNoWitnessForSender: ({ context, event }) =>
+      isNotification(event, "LOOKING") && isNoWitnessFor(context, event),
     leaderOutvoted: ({ context, event }) =>
       isNotification(event, "LOOKING") &&
       opposesLeader(context, event) &&
@@ -254,23 +252,12 @@ export const electionMachine = setup({
     outOfElection: {},
     opposingVotes: {},
     needsFinalizeWait: false,
-    hasSeenHistory: false,
-    heardFrom: [],
     unreachable: [],
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
-    waitedMs: 0,
   }),
   initial: "idle",
   on: {
     MEMBERSHIP_CHANGED: { actions: assign({ quorum: ({ event }) => event.quorum }) },
-    MEMBER_HEARD: {
-      description:
-        "An empty server need not wait for that member, and learns if there is a history.",
-      actions: assign({
-        heardFrom: ({ context, event }) => [...new Set([...context.heardFrom, event.from])],
-        hasSeenHistory: ({ context, event }) => context.hasSeenHistory || event.showsHistory,
-      }),
-    },
     CHANNEL_UP: {
       actions: assign({
         unreachable: ({ context, event }) => context.unreachable.filter((id) => id !== event.peer),
@@ -326,22 +313,13 @@ export const electionMachine = setup({
         broadcastProposal,
       ],
       on: {
-        LOOK: {
-          target: "looking",
-          reenter: true,
-          description: "This server has given up its vote, so what it has counted is void.",
+        APPOINTED: {
+          target: "settled",
+          description: "Votes have not decided the election, but heartbeats show who can lead.",
+          actions: assign({
+            proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
+          }),
         },
-        APPOINTED: [
-          {
-            guard: "mayElectAppointee",
-            target: "settled",
-            description: "Votes have not decided the election, but heartbeats show who can lead.",
-            actions: assign({
-              proposal: ({ context, event }) => ({ ...event.vote, electionEpoch: context.round }),
-            }),
-          },
-          { description: "That server is empty, and another one may have a history." },
-        ],
 
         // The first transition whose guard holds is taken. One that enters `collecting` has the
         // votes counted again there, and so begins a new finalize wait if there is a quorum.
@@ -415,19 +393,9 @@ export const electionMachine = setup({
             })),
           },
 
-          // --- 2. The sender has elected an empty server, which this one may not do.
-
-          {
-            guard: "senderFollowsEmptyServer",
-            description: "Remember it, but do not help to start an empty ensemble.",
-            actions: assign({
-              outOfElection: ({ context, event }) => afterSettledVote(context, event).outOfElection,
-            }),
-          },
-
-          // --- 3. The sender is settled, and the membership is changing. Our own voters may never
+          // --- 2. The sender is settled, and the membership is changing. Our own voters may never
           // agree on a leader, for example because they have been removed. So the leader is judged
-          // by the quorum of its configuration. These guards take precedence over those of group 4.
+          // by the quorum of its configuration. These guards take precedence over those of group 3.
 
           {
             guard: "otherConfigurationHasLeader",
@@ -464,7 +432,7 @@ export const electionMachine = setup({
             }),
           },
 
-          // --- 4. The sender is a settled voter, so this server comes late. It joins the leader
+          // --- 3. The sender is a settled voter, so this server comes late. It joins the leader
           // that a quorum has, even if its own vote is better.
 
           {
@@ -487,7 +455,7 @@ export const electionMachine = setup({
             }),
           },
 
-          // --- 5. The notification does not count.
+          // --- 4. The notification does not count.
 
           // A non-voter in a later round gets no answer: it would answer our older vote in turn,
           // and so on without end.
@@ -520,7 +488,6 @@ export const electionMachine = setup({
               reenter: true,
               actions: [
                 assign({
-                  waitedMs: ({ context }) => context.waitedMs + context.resendIntervalMs,
                   resendIntervalMs: ({ context }) =>
                     Math.min(context.resendIntervalMs * 2, MAX_NOTIFICATION_INTERVAL_MS),
                 }),
@@ -538,9 +505,7 @@ export const electionMachine = setup({
             {
               guard: "quorumLost",
               target: "collecting",
-              description:
-                "One of these voters has changed its vote or has joined another leader, " +
-                "or the candidate is empty and another server may have a history.",
+              description: "One of these voters has changed its vote or has joined another leader.",
             },
           ],
           after: { finalizeWait: decide },
@@ -607,6 +572,11 @@ export const electionMachine = setup({
                   }),
                   answer({ settled: true }),
                 ],
+              },
+              {
+                guard: "isNoWitnessForSender",
+                description: "The sender may be corrupt, and this server has no history for it.",
+                actions: answer({ settled: true, observes: true }),
               },
             ],
           },

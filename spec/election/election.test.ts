@@ -1,7 +1,6 @@
 import { expect, test } from "vitest";
 import { ChartRunner } from "../../src/common/charts/chart-runner.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../vocabulary.ts";
-import { showsHistory } from "./counting.ts";
 import { type ElectionEffect, electionMachine } from "./election.machine.ts";
 import { beats } from "./vote-order.ts";
 
@@ -26,7 +25,7 @@ function election(options: { self?: number; voters?: number[] } = {}) {
 
   return {
     chart,
-    look: (zxid = 0, currentEpoch = 1) =>
+    look: (zxid = 0, currentEpoch = 0) =>
       chart.send({ type: "LOOK", zxid: zxid as Zxid, currentEpoch: currentEpoch as Epoch }),
     hear: (from: number, vote: Vote, state: PeerState = "LOOKING") =>
       chart.send({ type: "NOTIFICATION", from: from as ServerId, vote, state }),
@@ -45,7 +44,7 @@ function election(options: { self?: number; voters?: number[] } = {}) {
   };
 }
 
-function vote(leader: number, zxid = 0, electionEpoch = 1, peerEpoch = 1): Vote {
+function vote(leader: number, zxid = 0, electionEpoch = 1, peerEpoch = 0): Vote {
   return {
     leader: leader as ServerId,
     zxid: zxid as Zxid,
@@ -499,47 +498,4 @@ test.for([
     quorum: { voters: [1, 2, 3] as ServerId[] },
   });
   expect(one.chart.matches("settled")).toBe(joins);
-});
-
-const empty = (leader: number): Vote => vote(leader, 0, 1, 0);
-
-test("a server that has seen a history accepts no appointment of an empty server", () => {
-  const one = election();
-  one.look(0, 0);
-  one.chart.send({ type: "MEMBER_HEARD", from: 2 as ServerId, showsHistory: true });
-
-  one.chart.send({ type: "APPOINTED", vote: empty(3) });
-  expect(one.chart.matches("looking")).toBe(true);
-  one.chart.send({ type: "APPOINTED", vote: vote(2, 5) });
-  expect(one.asked().at(-1)).toMatchObject({ type: "election.decided", vote: { leader: 2 } });
-});
-
-test.for([
-  ["a txn", vote(2, 5), true],
-  ["only an epoch, as the votes of a first leader have", vote(2, 0, 1, 1), true],
-  ["an empty server", empty(2), false],
-  ["a corrupt server", vote(2, -1, 1, 3), false],
-] as const)("whether a vote shows a history: %s", ([, cast, expected]) => {
-  expect(showsHistory(cast)).toBe(expected);
-});
-
-test("an empty server is elected after a minute, although a voter is still silent", () => {
-  const one = election();
-  one.look(0, 0);
-  one.hear(2, empty(2));
-
-  let waitedMs = 0;
-  for (; one.chart.matches("looking"); one.fire()) waitedMs += one.delayMs()!;
-  expect(waitedMs).toBeGreaterThanOrEqual(60_000);
-  expect(waitedMs).toBeLessThan(63_000);
-});
-
-test("empty servers wait for a silent voter only until it has sent any notification", () => {
-  const one = election();
-  one.look(0, 0);
-  one.hear(2, empty(2));
-  expect(one.chart.matches("looking.collecting")).toBe(true);
-
-  one.chart.send({ type: "MEMBER_HEARD", from: 3 as ServerId, showsHistory: false });
-  expect(one.chart.matches("looking.finalizing")).toBe(true);
 });

@@ -7,7 +7,6 @@ import {
   hasNothingToKeep,
   isWholeEnsemble,
   mayKeepHistory,
-  mayVoteFor,
   type Origin,
   originOf,
   type Sender,
@@ -15,6 +14,7 @@ import {
   wouldEraseOtherHistory,
 } from "./histories.ts";
 import type { Finding, Lineage, Period, Writer } from "./lineage.ts";
+import { mayVoteFor } from "./standing.ts";
 
 function period(writer: Writer, first: number, last: number, id = "a"): Period {
   return { writer, first: first as Zxid, last: last as Zxid, id };
@@ -194,7 +194,10 @@ test.for<[Origin, peerEpoch: number, zxid: number, mayVote: boolean]>([
   const lastZxid = makeZxid(5 as Epoch, 1);
   const vote = { peerEpoch: epoch as Epoch, zxid: zxid as Zxid };
 
-  expect(mayVoteFor(origin, lastZxid, vote)).toBe(may);
+  const standing = ({ ensemble: "member", standalone: "ranAlone", restored: "restored" } as const)[
+    origin
+  ];
+  expect(mayVoteFor(standing, lastZxid, vote)).toBe(may);
   expect(epochInVotes(origin, 5 as Epoch)).toBe(origin === "restored" ? 0 : 5);
 });
 

@@ -12,7 +12,6 @@ import {
   epochOf,
   makeZxid,
   NO_ZXID,
-  type Vote,
   ZERO_ZXID,
   type Zxid,
 } from "../vocabulary.ts";
@@ -115,24 +114,6 @@ export function isOnlyRestored(origin: Origin, lineage: Lineage): boolean {
  */
 export function epochInVotes(origin: Origin, currentEpoch: Epoch): Epoch {
   return origin === "restored" ? (0 as Epoch) : currentEpoch;
-}
-
-/**
- * Whether a server may help to elect this candidate. A restored server does not vote for the
- * history that the operator wants to replace. It follows that history only if other servers have
- * elected it, which shows that the restored servers are a minority.
- *
- * A late epoch does not show that the candidate continues this restore, because an earlier restore
- * may have chosen the same epoch. So a candidate that an ensemble has accepted must have no txn
- * that this server lacks.
- */
-export function mayVoteFor(
-  origin: Origin,
-  lastZxid: Zxid,
-  { peerEpoch, zxid }: Pick<Vote, "peerEpoch" | "zxid">,
-): boolean {
-  const mayBeReplaced = peerEpoch > 0 && zxid !== lastZxid;
-  return origin !== "restored" || !mayBeReplaced;
 }
 
 // ---- the leader decides whether a learner may keep its history

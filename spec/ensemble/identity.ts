@@ -10,7 +10,7 @@
  * and the decision later in the epoch.
  */
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
-import { type Epoch, epochOf, type ServerId, type Vote } from "../vocabulary.ts";
+import type { Epoch, ServerId } from "../vocabulary.ts";
 
 /** An id of the ensemble, proposed or decided, as a server stores it. */
 export interface Identity {
@@ -71,28 +71,4 @@ export function decide(
   hasStored: (id: ServerId) => boolean,
 ): Identity {
   return isQuorum(quorum, hasStored) ? { id: proposal.id, proposedIn: null } : proposal;
-}
-
-/** What a notification says about the past of its sender's ensemble. */
-export interface EnsemblePast {
-  /** The decided id of the ensemble; null if the sender has none, as Apache's servers. */
-  readonly id: string | null;
-
-  readonly vote: Pick<Vote, "zxid" | "peerEpoch">;
-
-  /** The servers that were voters in the sender's last epoch. */
-  readonly voters: readonly ServerId[];
-}
-
-/**
- * Whether the ensemble may have committed txns that only `self` and absent servers had. If `self`
- * is empty, it then has no right to vote: it is not a new server, but one that has lost its disk.
- */
-export function mayHaveReliedOn(self: ServerId, { id, vote, voters }: EnsemblePast): boolean {
-  // A currentEpoch alone shows nothing, because a first leader stores it before it has a quorum.
-  const hasTxnOfItsEpoch = vote.peerEpoch > 0 && epochOf(vote.zxid) === vote.peerEpoch;
-  const hasServed = id !== null || hasTxnOfItsEpoch;
-
-  // Of two voters, each has every committed txn.
-  return hasServed && voters.includes(self) && voters.length > 2;
 }

@@ -213,21 +213,6 @@ export const ELECTION_STEP_INVARIANTS: readonly ElectionStepInvariant[] = [
   },
 ];
 
-/** Like a step invariant, for a model that knows the channels, and which votes have arrived. */
-export const NO_EMPTY_LEADER = {
-  id: "E3",
-  name: "NoEmptyLeader",
-  sentence:
-    "An empty server that has received a vote with a txn, or is connected to a server that has " +
-    "started with one, decides neither for itself nor for a vote that names an empty server.",
-  happens: (decision: Decision | null, couldKnowOfTxn: boolean): boolean => {
-    if (decision === null || !couldKnowOfTxn) return false;
-
-    const { leader, zxid, peerEpoch } = decision.vote;
-    return leader === decision.self || (zxid === 0 && peerEpoch === 0);
-  },
-} as const;
-
 /**
  * Liveness. From every state in which `applies` is true, a state in which `holds` is true must be
  * reachable without a further fault.

@@ -6,6 +6,8 @@
  * 2. Synchronization: a quorum stores the leader's history, the *initial history* of the epoch.
  * 3. Broadcast: the leader is *established*, and orders writes.
  *
+ * Each of these quorums must include enough servers with data (ensemble/witnesses.ts).
+ *
  * These states only count quorums. The conversation with each learner (follower or observer) is a
  * chart of its own, ensemble/learner-handler.machine.ts, which reports its progress here. `hot`
  * passes a frequent event to the named handler; `inZab` and `implementing` refer to the paper and
@@ -17,7 +19,7 @@ import { implementing } from "../abstract-actions.ts";
 import { hot } from "../chart-actions.ts";
 import { inZab } from "../origin.ts";
 import type { Epoch } from "../vocabulary.ts";
-import { type PeerEvent, peerSetup, treeDiffers, withServer } from "./setup.ts";
+import { type PeerEvent, peerSetup, standingsAfter, treeDiffers, withServer } from "./setup.ts";
 
 /** Ends the role. The server waits for its disk, and then starts a new election. */
 const toSettling = "#peer.settling";
@@ -28,6 +30,23 @@ const VOLUNTARY_ENDINGS: readonly PeerEvent["type"][] = [
   "EPOCH_OVERTAKEN",
   "LEADERSHIP_TRANSFERRED",
 ];
+
+const recordStanding = peerSetup.assign({
+  standings: ({ context, event }) => standingsAfter(context, event),
+});
+
+const countLearner = peerSetup.assign({
+  joined: ({ context, event }) =>
+    event.type === "LEARNER_JOINED" && event.voter
+      ? withServer(context.joined, event.from)
+      : context.joined,
+  standings: ({ context, event }) => standingsAfter(context, event),
+  // Larger than any epoch that a server has accepted, including observers.
+  newEpoch: ({ context, event }) =>
+    event.type === "LEARNER_JOINED"
+      ? (Math.max(context.newEpoch, event.acceptedEpoch + 1) as Epoch)
+      : context.newEpoch,
+});
 
 export const leading = peerSetup.createStateConfig({
   description: "This server won the election and establishes a new epoch.",
@@ -49,9 +68,9 @@ export const leading = peerSetup.createStateConfig({
     LEARNER_LEFT: {},
 
     // A learner can go through the phases after the quorum has. Its handler knows what was decided,
-    // and needs nothing from this chart.
-    LEARNER_JOINED: {},
-    EPOCH_ACKED: {},
+    // and the leader may still need it as a witness.
+    LEARNER_JOINED: { actions: recordStanding },
+    EPOCH_ACKED: { actions: recordStanding },
     NEWLEADER_ACKED: {},
     LEARNER_CAUGHT_UP: {},
     LOG_APPENDED: {},
@@ -63,28 +82,39 @@ export const leading = peerSetup.createStateConfig({
       meta: inZab("phase 1", "Leader.lead"),
       initial: "awaitingFollowers",
       after: { initLimit: toSettling },
+      on: {
+        // Other servers join only a leader that a quorum names, so this one could wait in vain.
+        LEARNER_LEFT: {
+          guard: "voterLeftWhileWaiting",
+          target: toSettling,
+          description: "A follower has left while servers with data are missing.",
+        },
+      },
       states: {
         // Any two quorums share a server, so the new epoch is larger than every established one.
         awaitingFollowers: {
           description:
-            "Waiting until a quorum has sent its accepted epochs. " +
-            "The new epoch is larger than all of them.",
+            "Waiting until a quorum has sent its accepted epochs, and the absent and the empty " +
+            "voters are no quorum. The new epoch is larger than all of these epochs.",
           meta: inZab("step ℓ.1.1", "Leader.getEpochToPropose"),
           always: [
             { guard: "epochsExhausted", target: "#peer.failed" },
             { guard: "quorumReportedEpochs", target: "awaitingEpochAcks" },
           ],
           on: {
-            LEARNER_JOINED: {
-              actions: assign({
-                joined: ({ context, event }) =>
-                  event.voter ? withServer(context.joined, event.from) : context.joined,
-                // Larger than any epoch that a server has accepted, including observers.
-                newEpoch: ({ context, event }) =>
-                  Math.max(context.newEpoch, event.acceptedEpoch + 1) as Epoch,
-              }),
-            },
+            LEARNER_JOINED: { actions: countLearner },
+            LEADER_MISSED: { target: "readOnly", meta: implementing("deliver") },
           },
+        },
+
+        readOnly: {
+          description:
+            "Servers with data are still missing. Clients that allow read-only mode can read " +
+            "the last committed state (readonlymode.enabled).",
+          tags: "readOnly",
+          entry: "readOnly.open",
+          exit: "readOnly.close",
+          on: { LEARNER_JOINED: { target: "awaitingFollowers", actions: countLearner } },
         },
 
         // A server that has promised the new epoch acknowledges nothing for an older leader, so the
@@ -123,11 +153,12 @@ export const leading = peerSetup.createStateConfig({
                 guard: "isNewPromiseOfVoter",
                 actions: assign({
                   epochAcked: ({ context, event }) => withServer(context.epochAcked, event.from),
+                  standings: ({ context, event }) => standingsAfter(context, event),
                 }),
               },
               // Acks that do not count: those of observers, of servers that had accepted this epoch
               // before, and of servers that may have forgotten it.
-              {},
+              { actions: recordStanding },
             ],
           },
         },

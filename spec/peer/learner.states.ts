@@ -73,6 +73,23 @@ const refusals = [
   },
 ] as const;
 
+/** The action that joins the leader's epoch with a promise that no leader counts. */
+const ackWithoutPromise = {
+  type: "packet.send",
+  params: ({ context }: { context: PeerContext }) =>
+    ({ packet: "ACKEPOCH", epoch: EPOCH_ALREADY_ACCEPTED, zxid: reportedZxid(context) }) as const,
+} as const;
+
+const withholdPromise = {
+  guard: "acceptedEpochOfDoubtedLeader",
+  target: "#peer.following.synchronization",
+  description: "This server is no witness, and its leader would not notice that.",
+  actions: [
+    peerSetup.assign({ acceptedEpoch: ({ context }) => context.newEpoch }),
+    ackWithoutPromise,
+  ],
+} as const;
+
 /** Zab phase 1. `info` is the packet with which the learner introduces itself. */
 function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
   const toSynchronization =
@@ -127,7 +144,11 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
             {
               guard: "epochAboveAccepted",
               target: "persistingAcceptedEpoch",
-              actions: assign({ newEpoch: ({ event }) => event.epoch }),
+              actions: assign({
+                newEpoch: ({ event }) => event.epoch,
+                doubtsLeader: ({ context, event }) =>
+                  context.doubtsLeader && !event.checksWitnesses,
+              }),
             },
             // The server has accepted this epoch before. Usually it has only lost its link, but the
             // promise may have gone to another leader that chose the same epoch. So the server
@@ -135,17 +156,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
             {
               guard: "epochEqualsAccepted",
               target: toSynchronization,
-              actions: [
-                assign({ newEpoch: ({ event }) => event.epoch }),
-                {
-                  type: "packet.send",
-                  params: ({ context }) => ({
-                    packet: "ACKEPOCH",
-                    epoch: EPOCH_ALREADY_ACCEPTED,
-                    zxid: reportedZxid(context),
-                  }),
-                },
-              ],
+              actions: [assign({ newEpoch: ({ event }) => event.epoch }), ackWithoutPromise],
             },
             {
               target: toSettling,
@@ -167,22 +178,25 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
           params: ({ context }) => ({ epoch: context.newEpoch }),
         },
         on: {
-          ACCEPTED_EPOCH_WRITTEN: {
-            guard: "acceptedEpochIsNewEpoch",
-            meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
-            target: toSynchronization,
-            actions: [
-              assign({ acceptedEpoch: ({ event }) => event.epoch }),
-              {
-                type: "packet.send",
-                params: ({ context }) => ({
-                  packet: "ACKEPOCH",
-                  epoch: context.currentEpoch,
-                  zxid: reportedZxid(context),
-                }),
-              },
-            ],
-          },
+          ACCEPTED_EPOCH_WRITTEN: [
+            ...(info === "FOLLOWERINFO" ? [withholdPromise] : []),
+            {
+              guard: "acceptedEpochIsNewEpoch",
+              meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
+              target: toSynchronization,
+              actions: [
+                assign({ acceptedEpoch: ({ event }) => event.epoch }),
+                {
+                  type: "packet.send",
+                  params: ({ context }) => ({
+                    packet: "ACKEPOCH",
+                    epoch: context.currentEpoch,
+                    zxid: reportedZxid(context),
+                  }),
+                },
+              ],
+            },
+          ],
         },
       },
     },

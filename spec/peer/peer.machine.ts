@@ -21,7 +21,6 @@ import { assign } from "xstate";
 import { implementing } from "../abstract-actions.ts";
 import { type HotIn, hot } from "../chart-actions.ts";
 import { type StateOf, statesOf } from "../chart-states.ts";
-import { type Epoch, NO_EPOCH, NO_ZXID } from "../vocabulary.ts";
 import { leading } from "./leading.states.ts";
 import { following, observing } from "./learner.states.ts";
 import {
@@ -79,8 +78,6 @@ const rootState = peerSetup.createStateConfig({
             params: ({ event }) => ({ code: 1, reason: `OTHER_ENSEMBLE: ${event.message}` }),
           },
         },
-        // The sender may not repeat its vote before two empty servers have elected a leader.
-        ENSEMBLE_FOUND: { actions: assign({ hasFoundEnsemble: true }) },
         // The connection of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
@@ -97,27 +94,6 @@ const rootState = peerSetup.createStateConfig({
       on: {
         RECOVERED: { target: "looking", actions: takeRecovered },
         // The election can be undone while the repair runs.
-        LEADER_LOST: {},
-      },
-    },
-
-    // Without the record on disk, a crash during synchronization would leave a server that is no
-    // longer empty, and votes with the beginning of a history.
-    revokingVote: {
-      description:
-        "This server is empty, but may have acknowledged txns. " +
-        "It stores that it has no vote until it has a leader's history.",
-      entry: [
-        assign({ currentEpoch: NO_EPOCH }),
-        // The election must count no further vote while the disk works. A vote without a zxid
-        // counts for nobody, and like any vote it names the epoch that is on the disk.
-        { type: "election.start", params: { zxid: NO_ZXID, currentEpoch: 0 as Epoch } },
-        "vote.revoke",
-      ],
-      on: {
-        CURRENT_EPOCH_WRITTEN: "looking",
-        // The next election finds that leader again.
-        ELECTED: {},
         LEADER_LOST: {},
       },
     },
@@ -150,11 +126,6 @@ const rootState = peerSetup.createStateConfig({
       // may truncate. So logged but uncommitted txns are applied only when the election is over.
       exit: "uncommitted.apply",
       initial: "voting",
-      always: {
-        guard: "isEmptyButNotNew",
-        target: "revokingVote",
-        description: "Its vote could elect a server that lacks acknowledged writes.",
-      },
       on: {
         ELECTED: [
           {
@@ -165,16 +136,25 @@ const rootState = peerSetup.createStateConfig({
           {
             guard: "electedSelf",
             target: "leading",
-            actions: assign({ leader: ({ event }) => event.leader }),
+            actions: assign({
+              leader: ({ event }) => event.leader,
+              pastVoters: ({ event }) => event.pastVoters,
+              standings: ({ event }) => ({ [event.leader]: event.standing }),
+            }),
           },
           {
             guard: "isObserver",
             target: "observing",
             actions: assign({ leader: ({ event }) => event.leader }),
           },
-          { target: "following", actions: assign({ leader: ({ event }) => event.leader }) },
+          {
+            target: "following",
+            actions: assign({
+              leader: ({ event }) => event.leader,
+              doubtsLeader: ({ event }) => event.doubtsLeader ?? false,
+            }),
+          },
         ],
-        ENSEMBLE_FOUND: { actions: assign({ hasFoundEnsemble: true }) },
         // The connections of the ended role may still report events.
         LEADER_LOST: {},
         LEARNER_LEFT: {},
@@ -191,6 +171,7 @@ const rootState = peerSetup.createStateConfig({
           description:
             "There is still no leader. Clients that allow read-only mode can read the last " +
             "committed state (readonlymode.enabled).",
+          tags: "readOnly",
           entry: "readOnly.open",
           exit: "readOnly.close",
         },

@@ -45,6 +45,15 @@ const joined = (acceptedEpoch: number): PeerEvent => ({
   from: 2 as ServerId,
   voter: true,
   acceptedEpoch: acceptedEpoch as Epoch,
+  standing: "member",
+});
+
+/** No configuration has had txns, so any quorum will do; witnesses.test.ts has the other cases. */
+const electionOf = (leader: number): PeerEvent => ({
+  type: "ELECTED",
+  leader: leader as ServerId,
+  standing: "member",
+  pastVoters: [],
 });
 
 const promise = (from: number): PeerEvent => ({
@@ -56,7 +65,7 @@ const promise = (from: number): PeerEvent => ({
 });
 
 test("an elected leader stops if a follower has accepted the last possible epoch", () => {
-  const elected: PeerEvent = { type: "ELECTED", leader: self };
+  const elected: PeerEvent = electionOf(self);
   const accepting = { leading: { discovery: "awaitingEpochAcks" } };
   expect(stateAfter(recovered(0), elected, joined(MAX_EPOCH - 1))).toEqual(accepting);
   expect(stateAfter(recovered(0), elected, joined(MAX_EPOCH))).toBe("failed");
@@ -66,7 +75,7 @@ test("an elected leader stops if a follower has accepted the last possible epoch
 // forever.
 test("the new epoch is larger than any that an observer has accepted", () => {
   const observer = { ...joined(7), from: 9, voter: false } as PeerEvent;
-  const discovery = [recovered(0), { type: "ELECTED", leader: self } as const, observer, joined(0)];
+  const discovery = [recovered(0), electionOf(self), observer, joined(0)];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
   const written = (epoch: number): PeerEvent => ({
     type: "ACCEPTED_EPOCH_WRITTEN",
@@ -79,13 +88,7 @@ test("the new epoch is larger than any that an observer has accepted", () => {
 // The epochs are sent to the followers while the leader's own disk writes them.
 test("a leader waits for its own disk, even if a quorum of followers has answered", () => {
   const epoch = 1 as Epoch;
-  const accepting = [
-    recovered(0),
-    { type: "ELECTED", leader: self } as const,
-    joined(0),
-    promise(2),
-    promise(3),
-  ];
+  const accepting = [recovered(0), electionOf(self), joined(0), promise(2), promise(3)];
   expect(stateAfter(...accepting)).toEqual({ leading: { discovery: "awaitingEpochAcks" } });
 
   const synced = (from: number): PeerEvent => ({
@@ -106,9 +109,7 @@ test("a leader waits for its own disk, even if a quorum of followers has answere
 });
 
 test("the same applies if the leader itself has accepted the last epoch", () => {
-  expect(stateAfter(recovered(MAX_EPOCH), { type: "ELECTED", leader: self }, joined(0))).toBe(
-    "failed",
-  );
+  expect(stateAfter(recovered(MAX_EPOCH), electionOf(self), joined(0))).toBe("failed");
 });
 
 // Otherwise two leaders could synchronize in the same epoch, both with the promise of a server
@@ -117,7 +118,7 @@ test("the promise of a server that has lost its history does not count", () => {
   const acked = (from: number, lastZxid: number) =>
     ({ ...promise(from), lastZxid: lastZxid as Zxid }) as PeerEvent;
   const written: PeerEvent = { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch };
-  const discovery = [recovered(0), { type: "ELECTED", leader: self } as const, joined(0), written];
+  const discovery = [recovered(0), electionOf(self), joined(0), written];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
   expect(stateAfter(...discovery, acked(2, -1))).toEqual(waiting);
   expect(stateAfter(...discovery, acked(2, -1), acked(3, 0))).toEqual({
@@ -137,7 +138,7 @@ test("an observer with a newer history does not end the leader's epoch", () => {
   });
 
   const written: PeerEvent = { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 3 as Epoch };
-  const discovery = [recovered(2), { type: "ELECTED", leader: self } as const, joined(2), written];
+  const discovery = [recovered(2), electionOf(self), joined(2), written];
   const waiting = { leading: { discovery: "awaitingEpochAcks" } };
 
   expect(stateAfter(...discovery, acked(9, false, 2))).toEqual(waiting);
@@ -150,9 +151,9 @@ test("an observer with a newer history does not end the leader's epoch", () => {
 test("a learner disconnects from a leader whose NEWLEADER has another epoch than it promised", () => {
   const upToNewLeader: readonly PeerEvent[] = [
     recovered(0),
-    { type: "ELECTED", leader: 2 as ServerId },
+    electionOf(2),
     { type: "LEADER_CONNECTED" },
-    { type: "LEADERINFO", epoch: 1 as Epoch },
+    { type: "LEADERINFO", epoch: 1 as Epoch, checksWitnesses: true },
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch },
   ];
 
@@ -197,9 +198,9 @@ test.each<[string, readonly PeerEvent[], boolean]>([
 ])("whether a learner reads its disk again if it loses its leader %s", (_, steps, readsAgain) => {
   const state = stateAfter(
     recovered(0),
-    { type: "ELECTED", leader: 2 as ServerId },
+    electionOf(2),
     { type: "LEADER_CONNECTED" },
-    { type: "LEADERINFO", epoch: 1 as Epoch },
+    { type: "LEADERINFO", epoch: 1 as Epoch, checksWitnesses: true },
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 1 as Epoch },
     ...steps,
     { type: "LEADER_LOST", reason: "a test" },
@@ -227,18 +228,18 @@ test("a server that has lost its history reports none until it has acknowledged 
 
   const events: readonly PeerEvent[] = [
     { type: "RECOVERED", lastZxid: snapshotAt, acceptedEpoch: 1 as Epoch, currentEpoch: NO_EPOCH },
-    { type: "ELECTED", leader: 2 as ServerId },
+    electionOf(2),
     { type: "LEADER_CONNECTED" },
-    { type: "LEADERINFO", epoch: 2 as Epoch },
+    { type: "LEADERINFO", epoch: 2 as Epoch, checksWitnesses: true },
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 2 as Epoch },
     { type: "SNAP", zxid: snapshotAt },
     { type: "SNAPSHOT_RECEIVED", zxid: snapshotAt },
     { type: "SNAPSHOT_TAKEN", zxid: snapshotAt },
     { type: "LEADER_LOST", reason: "a test" },
     { type: "SETTLED", lastZxid: snapshotAt, sinceElectionMs: 0 },
-    { type: "ELECTED", leader: 2 as ServerId },
+    electionOf(2),
     { type: "LEADER_CONNECTED" },
-    { type: "LEADERINFO", epoch: 2 as Epoch },
+    { type: "LEADERINFO", epoch: 2 as Epoch, checksWitnesses: true },
     { type: "SNAP", zxid: snapshotAt },
     { type: "SNAPSHOT_RECEIVED", zxid: snapshotAt },
     { type: "SNAPSHOT_TAKEN", zxid: snapshotAt },
@@ -286,7 +287,7 @@ test("messages of followers to an earlier epoch of this leader do not count in t
     }) as PeerEvent;
 
   const lead = (epoch: number): PeerEvent[] => [
-    { type: "ELECTED", leader: self },
+    electionOf(self),
     says("LEARNER_JOINED", 2),
     says("LEARNER_JOINED", 3),
     { type: "ACCEPTED_EPOCH_WRITTEN", epoch: epoch as Epoch },
@@ -307,7 +308,7 @@ test("messages of followers to an earlier epoch of this leader do not count in t
   const after = (...events: readonly PeerEvent[]): unknown =>
     stateAmong(five, [recovered(0), ...events]);
 
-  const elected: PeerEvent = { type: "ELECTED", leader: self };
+  const elected: PeerEvent = electionOf(self);
   expect(
     after(elected, says("LEARNER_JOINED", 2), ...again, elected, says("LEARNER_JOINED", 3)),
   ).toEqual({
@@ -329,7 +330,7 @@ test("messages of followers to an earlier epoch of this leader do not count in t
 
 test("every leader gets the same number of connection attempts", () => {
   const failed: PeerEvent = { type: "LEADER_CONNECT_FAILED" };
-  const elected: PeerEvent = { type: "ELECTED", leader: 2 as ServerId };
+  const elected: PeerEvent = electionOf(2);
   let [snapshot] = initialTransition(peerMachine, {
     self,
     kind: "participant",

@@ -9,6 +9,8 @@
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
 import type { Comparison } from "../ensemble/histories.ts";
+import { type Standing, WORTH } from "../ensemble/standing.ts";
+import { hasWitnesses, type PastVoters, type Standings } from "../ensemble/witnesses.ts";
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, LearnerKind, ServerId, Zxid } from "../vocabulary.ts";
 import { MAX_EPOCH, NO_EPOCH, NO_ZXID, ZERO_ZXID } from "../vocabulary.ts";
@@ -65,17 +67,20 @@ export interface PeerContext extends PeerInput {
   /** How many roles in a row have ended within `BRIEF_ROLE_MS` of the start of their election. */
   readonly briefRoles: number;
 
-  /**
-   * Whether another server has shown that the ensemble has served with this one as a voter. It
-   * matters only to an empty server.
-   */
-  readonly hasFoundEnsemble: boolean;
+  /** At a learner: whether its promise must not count unless the leader checks for witnesses. */
+  readonly doubtsLeader: boolean;
 
   /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
 
   /** At a leader: whether its role has ended because it could not open its quorum port. */
   readonly cannotListen: boolean;
+
+  /** At a leader: the configurations that may have acknowledged writes before its epoch. */
+  readonly pastVoters: readonly PastVoters[];
+
+  /** At a leader: its own standing, and that of each voter that has introduced itself. */
+  readonly standings: Standings;
 
   /** At a leader: the voters that have reported their acceptedEpoch (FOLLOWERINFO). */
   readonly joined: readonly ServerId[];
@@ -88,7 +93,8 @@ export interface PeerContext extends PeerInput {
 }
 
 /**
- * What ACKEPOCH carries in place of `currentEpoch` if the learner had accepted the epoch before.
+ * What ACKEPOCH carries in place of `currentEpoch` if the learner had accepted the epoch before. No
+ * leader counts such a promise.
  */
 export const EPOCH_ALREADY_ACCEPTED = -1;
 
@@ -135,13 +141,19 @@ export type PeerEvent =
     }
 
   // --- From the election
-  /**
-   * `countsOnSelf`: the leader needs a quorum of a configuration in which this server is a voter,
-   * so this server must follow even if it is listed as an observer.
-   */
-  | { readonly type: "ELECTED"; readonly leader: ServerId; readonly countsOnSelf?: true }
-  /** A vote has shown that the ensemble has served with this server as a voter (identity.ts). */
-  | { readonly type: "ENSEMBLE_FOUND" }
+  /** See the context for `pastVoters` and `doubtsLeader`. */
+  | {
+      readonly type: "ELECTED";
+      readonly leader: ServerId;
+      readonly standing: Standing;
+      readonly pastVoters: readonly PastVoters[];
+      readonly doubtsLeader?: true;
+      /**
+       * The leader needs a quorum of a configuration in which this server is a voter, so this
+       * server must follow even if it is listed as an observer.
+       */
+      readonly countsOnSelf?: true;
+    }
   /**
    * No leader has been found for a long time, and everything in this server's tree is committed. It
    * is sent only with readonlymode.enabled.
@@ -153,7 +165,8 @@ export type PeerEvent =
   | { readonly type: "LEADER_CONNECT_FAILED" }
   /** The link broke, was silent for longer than its limit, or carried an invalid packet. */
   | { readonly type: "LEADER_LOST"; readonly reason: string }
-  | { readonly type: "LEADERINFO"; readonly epoch: Epoch }
+  /** Apache's leader does not check for witnesses, nor does one of an earlier version. */
+  | { readonly type: "LEADERINFO"; readonly epoch: Epoch; readonly checksWitnesses: boolean }
   | { readonly type: "DIFF"; readonly zxid: Zxid }
   /** The searches of Zab leave out the `comparison`, because they have no operator. */
   | { readonly type: "TRUNC"; readonly zxid: Zxid; readonly comparison?: Comparison }
@@ -169,6 +182,7 @@ export type PeerEvent =
       readonly from: ServerId;
       readonly voter: boolean;
       readonly acceptedEpoch: Epoch;
+      readonly standing: Standing;
     }
   /** A learner has sent ACKEPOCH, with the end of its history. */
   | {
@@ -215,8 +229,6 @@ export type PeerEffect =
   | { readonly type: "storage.repair" }
   | { readonly type: "acceptedEpoch.write"; readonly epoch: Epoch }
   | { readonly type: "currentEpoch.write"; readonly epoch: Epoch }
-  /** Stores NO_EPOCH as currentEpoch, and tells the operator. CURRENT_EPOCH_WRITTEN follows. */
-  | { readonly type: "vote.revoke" }
   | { readonly type: "log.truncate"; readonly zxid: Zxid }
   | { readonly type: "snapshot.receive"; readonly zxid: Zxid }
   | { readonly type: "snapshot.take"; readonly zxid: Zxid }
@@ -322,6 +334,43 @@ function isQuorumWithSelf({ quorum, self }: PeerContext, ids: readonly ServerId[
   return isQuorum(quorum, (id) => id === self || ids.includes(id));
 }
 
+/** Whether the leader and these voters include a witness of every acknowledged write. */
+function includesWitnesses(context: PeerContext, ids: readonly ServerId[]): boolean {
+  const { self, pastVoters, standings } = context;
+  const present = Object.fromEntries([self, ...ids].map((id) => [id, standings[id] ?? "empty"]));
+  return hasWitnesses(self, pastVoters, present);
+}
+
+/** What a new leader needs for each step: a quorum that misses no acknowledged write. */
+function isQuorumWithWitnesses(context: PeerContext, ids: readonly ServerId[]): boolean {
+  return isQuorumWithSelf(context, ids) && includesWitnesses(context, ids);
+}
+
+/** Whether a leader has a quorum in discovery, and waits only for witnesses. */
+export function lacksWitnesses(context: PeerContext): boolean {
+  return isQuorumWithSelf(context, context.joined) && !includesWitnesses(context, context.joined);
+}
+
+/** Whether the leader has no history, and a voter that has introduced itself may have one. */
+function mayHaveWrongLeader({ self, standings }: PeerContext): boolean {
+  const hasHistory = (standing: Standing = "empty") => WORTH[standing].history !== "none";
+  return !hasHistory(standings[self]) && Object.values(standings).some(hasHistory);
+}
+
+/**
+ * The standings after a voter's FOLLOWERINFO or ACKEPOCH. Apache's servers are taken for witnesses
+ * until their ACKEPOCH shows that they have no leader's history.
+ */
+export function standingsAfter({ standings }: PeerContext, event: PeerEvent): Standings {
+  if (event.type === "LEARNER_JOINED" && event.voter) {
+    return { ...standings, [event.from]: event.standing };
+  }
+  if (event.type !== "EPOCH_ACKED" || standings[event.from] !== "member") return standings;
+
+  const hasNoHistory = event.currentEpoch === 0 || event.lastZxid === NO_ZXID;
+  return hasNoHistory ? { ...standings, [event.from]: "empty" } : standings;
+}
+
 /**
  * The last zxid that a server reports in its vote, its ACKEPOCH and its heartbeats.
  *
@@ -339,7 +388,7 @@ type EpochAcked = Extract<PeerEvent, { type: "EPOCH_ACKED" }>;
  * Whether a learner's ACKEPOCH shows that it has promised this epoch to no other leader. Two
  * leaders can choose the same epoch, and only one of them may get a quorum for it. So the learner
  * must have accepted the epoch only now, and must remember its earlier promises, which a server
- * whose disk came back empty (NO_ZXID) does not.
+ * that has lost its history (NO_ZXID) may not.
  */
 function isNewPromise(event: PeerEvent): event is EpochAcked {
   return (
@@ -394,6 +443,8 @@ type PeerTag =
   | "epochAccepted"
   /** The server is in the broadcast phase of an epoch. */
   | "established"
+  /** Only clients that allow read-only mode are served. */
+  | "readOnly"
   /** Clients can read and write. */
   | "serving";
 
@@ -410,11 +461,6 @@ export const peerSetup = setup({
     // After recovery, election and the end of a role
     isStandalone: ({ context }) => context.standalone,
     filesAreDamaged: ({ context }) => context.damaged,
-    isEmptyButNotNew: ({ context }) =>
-      context.hasFoundEnsemble &&
-      context.kind === "participant" &&
-      context.currentEpoch === 0 &&
-      context.lastZxid === ZERO_ZXID,
     treeMayDifferFromDisk: ({ context }) => context.treeInDoubt,
     mustBackOff: ({ context, event }) =>
       context.cannotListen || BACKOFF_MS[briefRolesAfter(context, event)]! > 0,
@@ -429,6 +475,10 @@ export const peerSetup = setup({
     // Answers of the disk. A write of any other epoch is not the one that the chart waits for.
     acceptedEpochIsNewEpoch: ({ context, event }) =>
       event.type === "ACCEPTED_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
+    acceptedEpochOfDoubtedLeader: ({ context, event }) =>
+      context.doubtsLeader &&
+      event.type === "ACCEPTED_EPOCH_WRITTEN" &&
+      event.epoch === context.newEpoch,
     currentEpochIsNewEpoch: ({ context, event }) =>
       event.type === "CURRENT_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
 
@@ -446,7 +496,13 @@ export const peerSetup = setup({
 
     // At a leader
     epochsExhausted: ({ context }) => context.newEpoch > MAX_EPOCH,
-    quorumReportedEpochs: ({ context }) => isQuorumWithSelf(context, context.joined),
+    /**
+     * A leader that waits for witnesses uses up no epochs. But an empty one goes on if a voter has
+     * a history, so that it gives way to that voter.
+     */
+    quorumReportedEpochs: ({ context }) =>
+      isQuorumWithSelf(context, context.joined) &&
+      (includesWitnesses(context, context.joined) || mayHaveWrongLeader(context)),
     /**
      * A server that could lead has a more recent history than this leader, so committed txns could
      * be lost (Zab phase 1; Leader.waitForEpochAck). Observers are excluded: one may have accepted
@@ -454,13 +510,21 @@ export const peerSetup = setup({
      */
     voterHasNewerHistory: ({ context, event }) =>
       event.type === "EPOCH_ACKED" && event.voter && hasMoreRecentHistory(context, event),
+    voterLeftWhileWaiting: ({ context, event }) =>
+      event.type === "LEARNER_LEFT" &&
+      context.joined.includes(event.from) &&
+      lacksWitnesses(context),
     isNewPromiseOfVoter: ({ event }) => isNewPromise(event) && event.voter,
     /** The leader counts itself, so its own disk must have the epoch too. */
     quorumAcceptedEpoch: ({ context }) =>
-      context.acceptedEpoch === context.newEpoch && isQuorumWithSelf(context, context.epochAcked),
-    /** Again, the leader counts only once its own disk has the epoch. */
+      context.acceptedEpoch === context.newEpoch &&
+      isQuorumWithWitnesses(context, context.epochAcked),
+    /**
+     * Again, the leader counts only once its own disk has the epoch. It needs witnesses again,
+     * because a server that was emptied meanwhile has forgotten any promise to a later leader.
+     */
     quorumStoredHistory: ({ context }) =>
-      context.currentEpoch === context.newEpoch && isQuorumWithSelf(context, context.synced),
+      context.currentEpoch === context.newEpoch && isQuorumWithWitnesses(context, context.synced),
     /**
      * Zab's commit rule: a txn is committed only when a quorum has it in its logs. Every later
      * leader hears from a quorum, and so from a server that has the txn. The leader counts like any
@@ -489,9 +553,11 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   treeInDoubt: false,
   damaged: false,
   briefRoles: 0,
-  hasFoundEnsemble: false,
+  doubtsLeader: false,
   connectAttempts: 0,
   cannotListen: false,
+  pastVoters: [],
+  standings: {},
   joined: [],
   epochAcked: [],
   synced: [],
@@ -501,8 +567,11 @@ export const initialContext = (input: PeerInput): PeerContext => ({
 export const forgetRole = peerSetup.assign({
   leader: null,
   newEpoch: 0 as Epoch,
+  doubtsLeader: false,
   connectAttempts: 0,
   cannotListen: false,
+  pastVoters: [],
+  standings: {},
   joined: [],
   epochAcked: [],
   synced: [],

@@ -7,6 +7,8 @@
  * leader it has synchronized with. After a recovery, this holds unless the history is lost:
  *
  *     epoch of the last txn <= currentEpoch <= acceptedEpoch
+ *
+ * The exception is a server that has crashed in its first synchronization: its currentEpoch is 0.
  */
 import { setup } from "xstate";
 import { chartActions } from "../chart-actions.ts";
@@ -41,7 +43,7 @@ export interface StorageFailure {
 
 /**
  * A change that recovery makes to the disk before the server may use it. A "leftover" is the
- * temporary file of an interrupted write, and the "marker" is the file `initialize`.
+ * temporary file of an interrupted write, and a "marker" is a file such as `initialize`.
  */
 export type Cut =
   | {
@@ -111,10 +113,10 @@ export interface RecoveryContext extends RecoveryInput, StoredEpochs {
    * directory.
    */
   readonly hasSnapshot: boolean;
-  /** Whether it has no snapshot or log, and is new until the peer chart learns otherwise. */
+  /** Whether it has no snapshot or log, and may begin with an empty tree. */
   readonly seemsNew: boolean;
   readonly hasLogs: boolean;
-  /** Whether the marker file `initialize` exists: the directory is empty on purpose. */
+  /** Whether an operator's marker file exists: the directory may be empty on purpose. */
   readonly initialize: boolean;
   /** The changes to the disk that are still to be made, in order. */
   readonly cuts: readonly Cut[];
@@ -212,10 +214,9 @@ function logEpoch({ lastZxid }: RecoveryContext): Epoch {
  */
 function isHistoryLost(context: RecoveryContext): boolean {
   if (context.origin === "repair") return true;
-  if (!context.epochFiles || context.initialize || context.seemsNew) return false;
+  if (!context.epochFiles || context.initialize || context.autoCreate) return false;
 
-  const cameBackEmpty = context.lastZxid === NO_ZXID && !context.autoCreate;
-  return cameBackEmpty || context.currentEpoch === NO_EPOCH;
+  return context.lastZxid === NO_ZXID || context.currentEpoch === NO_EPOCH;
 }
 
 /** The latest epoch that this server may have promised; null if neither file tells. */
@@ -226,9 +227,9 @@ function storedPromise({ acceptedEpoch, acceptedCopy }: RecoveryContext): Epoch 
   return Math.max(acceptedEpoch, acceptedCopy ?? 0) as Epoch;
 }
 
-/** The epoch in currentEpoch; null if there is no valid one. */
+/** The epoch in currentEpoch; null if there is no valid one. NO_EPOCH counts as no epoch yet. */
 function storedCurrentEpoch({ currentEpoch }: RecoveryContext): Epoch | null {
-  return currentEpoch === NO_EPOCH ? null : currentEpoch;
+  return currentEpoch === NO_EPOCH ? (0 as Epoch) : currentEpoch;
 }
 
 /**
@@ -247,7 +248,12 @@ function caughtUpEpoch(context: RecoveryContext): Epoch | null {
   // the log has that epoch's whole initial history. The same is not known of a later accepted
   // epoch.
   const acceptedEpoch = storedPromise(context);
-  return acceptedEpoch !== null && acceptedEpoch >= epoch ? epoch : null;
+  if (acceptedEpoch === null || acceptedEpoch < epoch) return null;
+
+  // But an emptied server may have acknowledged more than it has copied so far. With an epoch, it
+  // would count as a witness (spec/ensemble/witnesses.ts).
+  const wasEmpty = storedCurrentEpoch(context) === 0 && context.origin === "ensemble";
+  return wasEmpty ? (0 as Epoch) : epoch;
 }
 
 /** The value that acceptedEpoch and its copy must have after the recovery. */
@@ -255,12 +261,10 @@ export function requiredAcceptedEpoch(context: RecoveryContext): Epoch {
   return storedPromise(context) ?? logEpoch(context);
 }
 
-/**
- * The value that currentEpoch must have after the recovery, so that the last txn is not ahead of
- * it.
- */
+/** The value that currentEpoch must have after the recovery. */
 export function requiredCurrentEpoch(context: RecoveryContext): Epoch {
   if (isHistoryLost(context)) return NO_EPOCH;
+  if (context.seemsNew) return 0 as Epoch;
 
   const stored = storedCurrentEpoch(context);
   if (stored !== null && stored >= logEpoch(context)) return stored;

@@ -338,8 +338,9 @@ function electionVerdict(view: ClusterView): Verdict {
   }
 
   // Nobody can lead if this server lacks only the history, and those that have it reach no quorum.
-  const ahead = voters.filter((peer) => mayElect(peer) && hasLaterHistory(peer, own));
-  const lacksOnlyHistory = mayElect(own) && hasQuorum(view, own, mayElect) && !isElectable(view);
+  const ahead = voters.filter((peer) => isFreeToVote(peer) && hasLaterHistory(peer, own));
+  const lacksOnlyHistory =
+    isFreeToVote(own) && hasQuorum(view, own, isFreeToVote) && !isElectable(view);
   if (lacksOnlyHistory && ahead.length > 0 && !ahead.some((peer) => peer.isQuorumConnected)) {
     return { type: "HISTORY_ELSEWHERE", ahead: ahead.map(({ id }) => id) };
   }
@@ -348,16 +349,16 @@ function electionVerdict(view: ClusterView): Verdict {
 }
 
 /** Whether the server is free to help elect a leader. */
-function mayElect(server: LocalStatus): boolean {
+function isFreeToVote(server: LocalStatus): boolean {
   return server.isLooking && canVote(server);
 }
 
 /** Whether this server reaches a quorum that looks for a leader and has no later history. */
 function isElectable(view: ClusterView): boolean {
   const { self, quorum, own } = view;
-  if (!mayElect(own) || !canLead(quorum, self)) return false;
+  if (!isFreeToVote(own) || !canLead(quorum, self)) return false;
 
-  return hasQuorum(view, own, (server) => mayElect(server) && !hasLaterHistory(server, own));
+  return hasQuorum(view, own, (server) => isFreeToVote(server) && !hasLaterHistory(server, own));
 }
 
 // --- Comparing servers

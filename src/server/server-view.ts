@@ -4,8 +4,7 @@
  * implements. Nearly everything is a function that is evaluated on request, so that a view costs
  * nothing while nobody asks.
  */
-import { silentVoters } from "../../spec/election/counting.ts";
-import { makeZxid, NO_EPOCH, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
+import { makeZxid, type SessionId, type Zxid } from "../../spec/vocabulary.ts";
 import type { ChartTrace, ChartWatcher } from "../common/charts/chart-trace.ts";
 import type { Cryptography } from "../common/io/cryptography.ts";
 import type { Environment } from "../common/io/environment.ts";
@@ -21,12 +20,6 @@ import type {
   WatchesView,
 } from "./admin/view.ts";
 import { Authentication } from "./auth/authentication.ts";
-import {
-  ADVICE_FOR_EMPTY_SERVER,
-  AWAITS_SERVER_WITH_DATA,
-  awaitsSilentVoters,
-  EMPTY_SERVER,
-} from "./config/operator-advice.ts";
 import type { LeadershipTransfer } from "./leadership-transfer.ts";
 import type { Storage } from "./persistence/storage.ts";
 import type { EnsembleMember } from "./replication/ensemble-member.ts";
@@ -183,16 +176,7 @@ function troublesOf({ storage, member, database }: Server): string[] {
     troubles.push("Its tree differs from its leader's.");
   }
 
-  const { currentEpoch, hasFoundEnsemble } = member.peer.context;
-  if (currentEpoch === NO_EPOCH && hasFoundEnsemble && storage.health.damage === null) {
-    troubles.push(EMPTY_SERVER, ADVICE_FOR_EMPTY_SERVER);
-  }
-  if (member.election?.awaitsHistory()) {
-    const { context } = member.election.chart;
-    const silent = silentVoters(context);
-    troubles.push(context.hasSeenHistory ? AWAITS_SERVER_WITH_DATA : awaitsSilentVoters(silent));
-  }
-  return troubles;
+  return [...troubles, ...member.witnessWatch.troubles];
 }
 
 /** What the failure detection thinks of this server's disk and its leader. */
@@ -250,7 +234,7 @@ function servingMode(server: Server): ServingMode | null {
   if (peer.matches("leading.broadcast")) return "leader";
   if (peer.matches("following.broadcast")) return "follower";
   if (peer.matches("observing.broadcast")) return "observer";
-  if (peer.matches("looking.readOnly")) return "read-only";
+  if (peer.hasTag("readOnly")) return "read-only";
   return null;
 }
 

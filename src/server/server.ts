@@ -20,7 +20,6 @@ import type {
   Effects,
   Input,
   ListenPort,
-  SocketClosed,
   SocketId,
   SocketInput,
 } from "../common/io/inputs-and-effects.ts";
@@ -322,7 +321,7 @@ export class Server implements OperatedServer {
       case "SOCKET_DRAINED":
         return this.#drained(input.socket, effects);
       case "SOCKET_CLOSED":
-        return this.#closed(input, effects);
+        return this.#closed(input.socket, input.error, effects);
       case "TIMER":
         return this.#timers.fire(input.id);
       case "STARTED":
@@ -467,15 +466,14 @@ export class Server implements OperatedServer {
     }
   }
 
-  #closed(input: SocketClosed, effects: Effects): void {
-    const { socket } = input;
+  #closed(socket: SocketId, error: string | undefined, effects: Effects): void {
     const owner = this.#owners.get(socket);
     this.#owners.delete(socket);
 
     if (owner === "client") {
       this.service.closed(socket, effects);
     } else if (owner !== undefined) {
-      this.member.closed(input, owner);
+      this.member.closed(socket, owner, error);
     }
   }
 

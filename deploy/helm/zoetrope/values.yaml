@@ -1,5 +1,5 @@
 # The number of servers that vote: 1, 3, 5 or 7. An upgrade can go between 3 and 5, and between 5
-# and 7. NEVER go from 3 to 7 in one step: the four new servers could begin an empty tree. `helm upgrade`
+# and 7. NEVER go between 3 and 7 in one step: three servers are no quorum of seven. `helm upgrade`
 # rejects that, but `helm template`, Argo CD and `helm rollback` do not know the old size.
 servers: 3
 

@@ -30,6 +30,7 @@ const COMPILED = [
   "lease-renewal",
   "server-connection",
   "session",
+  "standing",
   "write-access",
 ];
 const NO_SAMPLES: ChartSamples = { input: fc.constant(undefined), payloads: {} };

@@ -14,6 +14,8 @@ import { learnerHandlerMachine } from "../../../spec/ensemble/learner-handler.ma
 import { loginMachine } from "../../../spec/ensemble/login.machine.ts";
 import { observedServerMachine } from "../../../spec/ensemble/observed-server.machine.ts";
 import { reconfigMachine } from "../../../spec/ensemble/reconfig.machine.ts";
+import { standingMachine } from "../../../spec/ensemble/standing.machine.ts";
+import type { Standing } from "../../../spec/ensemble/standing.ts";
 import { peerMachine } from "../../../spec/peer/peer.machine.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import { contenderMachine } from "../../../spec/recipes/contender.machine.ts";
@@ -106,6 +108,9 @@ const comparison = record({
   isOtherHistory: fc.boolean(),
 });
 
+const standing = rarely(pick<Standing>("empty", "forced"), pick<Standing>("member"));
+const pastVoters = record({ quorum, isUsed: fc.boolean() });
+
 const peer = samples(
   peerMachine,
   record({
@@ -137,14 +142,18 @@ const peer = samples(
     SNAPSHOT_TAKEN: record({ zxid }),
     SETTLED: record({ lastZxid: zxid, sinceElectionMs: pick(0, 0, 0, 0, 0, 5000) }),
     LOG_APPENDED: record({ upTo: zxid }),
-    ELECTED: record({ leader: server }),
+    ELECTED: record({
+      leader: server,
+      standing,
+      pastVoters: fc.array(pastVoters, { maxLength: 1 }),
+    }),
     LEADER_LOST: record({ reason }),
-    LEADERINFO: record({ epoch }),
+    LEADERINFO: record({ epoch, checksWitnesses: fc.boolean() }),
     DIFF: record({ zxid }),
     TRUNC: rarely(record({ zxid, comparison }), record({ zxid })),
     SNAP: rarely(record({ zxid, comparison }), record({ zxid })),
     NEWLEADER: record({ epoch }),
-    LEARNER_JOINED: record({ from: server, voter: fc.boolean(), acceptedEpoch: epoch }),
+    LEARNER_JOINED: record({ from: server, voter: fc.boolean(), acceptedEpoch: epoch, standing }),
     EPOCH_ACKED: record({
       from: server,
       voter: fc.boolean(),
@@ -167,7 +176,6 @@ const election = samples(electionMachine, record({ self: server, quorum }), {
   }),
   MEMBERSHIP_CHANGED: record({ quorum }),
   APPOINTED: record({ vote }),
-  MEMBER_HEARD: record({ from: server, showsHistory: pick(false, true) }),
   CHANNEL_UP: record({ peer: server }),
   CHANNEL_DOWN: record({ peer: server }),
   EPOCH_ESTABLISHED: record({ epoch }),
@@ -388,6 +396,15 @@ const all = [
       isInTree: fc.boolean(),
       hasSentClose: fc.boolean(),
       isConnected: fc.boolean(),
+    }),
+  }),
+  samples(standingMachine, none, {
+    RECOVERED: record({
+      currentEpoch: pick(...([-1, 0, 1, 1] as Epoch[])),
+      origin: rarely(pick<Origin>("standalone", "restored"), pick<Origin>("ensemble")),
+      declaration: pick(null, null, "initialize" as const, "force-new-ensemble" as const),
+      hadOneVoter: fc.boolean(),
+      isIdPending: fc.boolean(),
     }),
   }),
   samples(writeAccessMachine, none, {

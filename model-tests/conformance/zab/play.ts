@@ -467,13 +467,7 @@ class Player {
   #appoint(id: number, vote: Vote = this.#elected): void {
     // Any input begins a turn, at whose end the effects are performed.
     this.#peers[id - 1]!.input({ type: "LISTENING", port: "client" });
-    const election = this.#election(id)!;
-
-    // The peers get no votes, and an empty one would wait for them.
-    for (const from of election.context.quorum.voters) {
-      election.send({ type: "MEMBER_HEARD", from, showsHistory: false });
-    }
-    election.send({ type: "APPOINTED", vote });
+    this.#election(id)!.send({ type: "APPOINTED", vote });
     this.#settle();
   }
 

@@ -4,12 +4,10 @@
  * and a leader becomes a `Link`. Elections are not relayed: the switchboard collects the server's
  * vote, and answers it as the player says.
  */
-
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { HOST, type ServerPorts } from "../../../harness/processes/ports.ts";
 import { bytesOf } from "../../../harness/wire/raw-requests.ts";
-import { isEmptyCandidate } from "../../../spec/election/counting.ts";
 import type { PeerState, ServerId, Vote } from "../../../spec/vocabulary.ts";
 import { JuteError } from "../../../src/common/protocol/jute/jute-reader.ts";
 import {
@@ -87,18 +85,15 @@ export class Switchboard implements Sockets {
 
   /** Answers the server's ballot: each of these peers sends its state, and this vote. */
   answer(states: ReadonlyMap<number, PeerState>, vote: Omit<Vote, "electionEpoch">): void {
-    const { version, config, vote: own } = this.ballot!;
-    const { electionEpoch } = own;
+    const {
+      version,
+      config,
+      vote: { electionEpoch },
+    } = this.ballot!;
     this.ballot = null;
     this.#answeredRound = electionEpoch;
 
-    // An empty server waits until all peers have spoken. A notification as an observer is no vote.
-    const others = isEmptyCandidate(own) ? [...this.#electors.keys()] : [];
-    const bystanders = others
-      .filter((id) => !states.has(id))
-      .map((id) => [id, "OBSERVING"] as const);
-
-    for (const [id, state] of [...bystanders, ...states]) {
+    for (const [id, state] of states) {
       // The peers name no past voters, so that the server may vote while it is still empty.
       const past = { sender: { sid: id as ServerId, ensemble: null }, pastVoters: [] };
       const notification = { state, version, config, vote: { ...vote, electionEpoch }, ...past };

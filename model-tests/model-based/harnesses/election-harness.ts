@@ -55,13 +55,13 @@ export function electionAlphabet(
 
   return (snapshot) => {
     const context = snapshot.context as ElectionContext;
-    const mayBeEmpty = !context.hasSeenHistory && (snapshot.matches("idle") || variant.zxid === 0);
-    const emptyVotes = context.hasSeenHistory ? others.slice(0, 1).map(empty) : [];
 
     return listedIn(snapshot).flatMap((type): EventObject[] => {
       switch (type) {
         case "LOOK":
-          return context.round >= ROUNDS ? [] : [lookOf(variant)];
+          return context.round >= ROUNDS
+            ? []
+            : [{ type, zxid: variant.zxid, currentEpoch: 1 } as EventObject];
         case "CHANNEL_UP":
         case "CHANNEL_DOWN":
           return others.map((peer) => ({ type, peer }) as EventObject);
@@ -72,22 +72,9 @@ export function electionAlphabet(
         case "EPOCH_ESTABLISHED":
           return [{ type, epoch: 2 } as EventObject];
         case "APPOINTED":
-          return [vote(others[0] ?? self, 6, 0), ...emptyVotes].map((one) => ({ type, vote: one }));
-        case "MEMBER_HEARD": {
-          const unheard = others.filter((id) => !context.heardFrom.includes(id as ServerId));
-          const events = [
-            ...unheard.map((from) => ({ type, from, showsHistory: false })),
-            ...others.slice(0, 1).map((from) => ({ type, from, showsHistory: true })),
-          ];
-          return mayBeEmpty ? events : [];
-        }
+          return [{ type, vote: vote(others[0] ?? self, 6, 0) } as EventObject];
         case "NOTIFICATION":
-          // Any other vote would first cause MEMBER_HEARD.
-          if (mayBeEmpty) return context.heardFrom.flatMap(withoutHistory);
-          return [
-            ...notificationsFor(variant, context),
-            ...emptyVotes.map((one) => notification(one.leader, "LEADING", one)),
-          ];
+          return notificationsFor(variant, context);
         default:
           return [{ type }];
       }
@@ -95,24 +82,11 @@ export function electionAlphabet(
   };
 }
 
-/** The start of an election. A server without a txn is an empty one. */
-export const lookOf = ({ zxid }: ElectionVariant): EventObject =>
-  ({ type: "LOOK", zxid, currentEpoch: zxid === 0 ? 0 : 1 }) as EventObject;
-
 const vote = (leader: number, zxid: number, electionEpoch: number): Vote =>
   ({ leader, zxid, electionEpoch, peerEpoch: 1 }) as Vote;
 
-const empty = (leader: number): Vote => ({ ...vote(leader, 0, 1), peerEpoch: 0 as Epoch });
-
 const notification = (from: number, state: PeerState, cast: Vote) =>
   ({ type: "NOTIFICATION", from, vote: cast, state }) as unknown as EventObject;
-
-/** The notifications of a server that is empty, or has lost its history. */
-const withoutHistory = (from: number): EventObject[] => [
-  notification(from, "LOOKING", empty(from)),
-  notification(from, "LEADING", empty(from)),
-  notification(from, "LOOKING", vote(from, NO_ZXID, 1)),
-];
 
 /** The notifications that the server may get. Its own last zxid is 5, unless it has no history. */
 function notificationsFor(
@@ -246,11 +220,6 @@ export class ElectionHarness extends RecordingHarness {
       case "EPOCH_ESTABLISHED":
         this.#election.role.established(event.epoch);
         return null;
-      case "MEMBER_HEARD": {
-        const { from, showsHistory } = event;
-        this.#election.role.heard(from, showsHistory ? vote(from, 6, 0) : empty(from));
-        return null;
-      }
       case "APPOINTED":
         this.#election.role.chart.send(event);
         return null;
@@ -385,7 +354,8 @@ export class ElectionHarness extends RecordingHarness {
           state === "FOLLOWING" &&
           chart.matches("settled.awaitingEpoch") &&
           hasLostHistory(chart.context as unknown as ElectionContext);
-        return this.#sends(effect["to"] as number, answer, awaitsHistory ? "OBSERVING" : state);
+        const observes = awaitsHistory || effect["observes"] === true;
+        return this.#sends(effect["to"] as number, answer, observes ? "OBSERVING" : state);
       }
 
       case "election.decided":

@@ -67,7 +67,6 @@ export class IsolatedElectionRole {
       history: { ignores: () => false },
       identity: { id: null, refuses: () => false },
       role: () => this.role,
-      ensembleFound: () => {},
       beatMs: 100,
       peerAppeared: () => {},
     });

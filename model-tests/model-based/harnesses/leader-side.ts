@@ -97,7 +97,8 @@ export class LeaderSide {
         if (isolated.server.member.leaderRole === null) {
           return "the server does not lead, so it has no links to learners";
         }
-        const socket = isolated.accept("quorum");
+        const socket = this.#learners.get(event.from)?.socket ?? isolated.accept("quorum");
+        this.#learners.delete(event.from);
         isolated.input({ type: "SOCKET_CLOSED", socket });
         return null;
       }

@@ -248,8 +248,12 @@ export class LearnerHandlerHarness extends RecordingHarness {
     const about = { from: sid ?? -1, voter: kind === "participant" && sid !== null };
 
     switch (effect.type) {
-      case "leader.tellAcceptedEpoch":
-        return [peerOutput("LEARNER_JOINED", { ...about, acceptedEpoch: effect["acceptedEpoch"] })];
+      case "leader.tellAcceptedEpoch": {
+        // The learner names no standing, like Apache's.
+        const { acceptedEpoch } = effect;
+        const standing = acceptedEpoch === 0 ? "empty" : "member";
+        return [peerOutput("LEARNER_JOINED", { ...about, acceptedEpoch, standing })];
+      }
       case "leader.tellPromise":
         return [
           peerOutput("EPOCH_ACKED", {

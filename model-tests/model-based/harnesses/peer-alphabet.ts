@@ -3,7 +3,8 @@
  * data: what a real server can get in that state, both valid and invalid.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
+import { standingShownBy } from "../../../spec/ensemble/standing.ts";
+import { lacksWitnesses, type PeerContext, type PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   counterOf,
   epochOf,
@@ -47,8 +48,6 @@ export function peerAlphabet(
 
     const hasRole = snapshot.hasTag("hasRole");
     return listedIn(snapshot).flatMap((type) => {
-      if (type === "ENSEMBLE_FOUND") return findsEnsemble(snapshot, variant);
-
       // Without a role there is no link that could break.
       if (type === "LEADER_LOST" && !hasRole) return [{ type, reason: OUTVOTED }];
       return payloads(type, context, variant);
@@ -56,17 +55,18 @@ export function peerAlphabet(
   };
 }
 
-/** An empty voter of three hears once of its ensemble, before it has accepted an epoch. */
-function findsEnsemble(
-  snapshot: AnyMachineSnapshot,
-  { voters, self, disk }: PeerVariant,
-): EventObject[] {
-  const { hasFoundEnsemble, acceptedEpoch, lastZxid } = snapshot.context as PeerContext;
-  const isEmpty = disk.txns === 0 && acceptedEpoch === 0 && lastZxid === 0;
-  const isOneOfThree = voters.length > 2 && voters.includes(self);
-  if (!isEmpty || !isOneOfThree || hasFoundEnsemble) return [];
-
-  return [{ type: "ENSEMBLE_FOUND" }];
+/** The ELECTED that the server with these files sends to its chart. */
+export function electedEvent(
+  leader: number,
+  { currentEpoch, lastZxid }: Pick<PeerContext, "currentEpoch" | "lastZxid">,
+  { self, voters }: Pick<PeerVariant, "self" | "voters">,
+): EventObject {
+  const standing = standingShownBy({
+    peerEpoch: currentEpoch,
+    zxid: Math.min(lastZxid, 0) as Zxid,
+  });
+  const pastVoters = leader === self ? [{ quorum: { voters }, isUsed: lastZxid > 0 }] : [];
+  return { type: "ELECTED", leader, standing, pastVoters } as EventObject;
 }
 
 /** The events of one type that are worth trying in this context; there may be none. */
@@ -78,8 +78,9 @@ function payloads(
   const { acceptedEpoch, currentEpoch, lastZxid, newEpoch } = context;
   const others = variant.voters.filter((id) => id !== variant.self) as ServerId[];
   const observer = variant.observers.find((id) => id !== variant.self) as ServerId | undefined;
-  // The number of servers that a quorum needs in addition to this one.
-  const needed = others.slice(0, Math.floor(variant.voters.length / 2));
+  // The servers that this one needs for a quorum. A new ensemble needs all.
+  const isNew = variant.disk.txns === 0;
+  const needed = isNew ? others : others.slice(0, Math.floor(variant.voters.length / 2));
 
   switch (type as PeerEvent["type"]) {
     case "STANDALONE_REFUSED":
@@ -97,9 +98,6 @@ function payloads(
     case "ACCEPTED_EPOCH_WRITTEN":
       return newEpoch > acceptedEpoch ? [{ type, epoch: newEpoch } as EventObject] : [];
     case "CURRENT_EPOCH_WRITTEN":
-      if (currentEpoch === NO_EPOCH && newEpoch === 0) {
-        return [{ type, epoch: NO_EPOCH } as EventObject];
-      }
       return newEpoch > currentEpoch ? [{ type, epoch: newEpoch } as EventObject] : [];
     case "LOG_TRUNCATED":
       return context.treeInDoubt && mayTruncate(context, variant)
@@ -121,7 +119,7 @@ function payloads(
         variant.kind === "observer" || currentEpoch === NO_EPOCH
           ? others.slice(0, 1)
           : [...others.slice(-1), variant.self];
-      return leaders.map((leader) => ({ type, leader }) as EventObject);
+      return leaders.map((leader) => electedEvent(leader, context, variant));
     }
 
     case "LEADER_LOST":
@@ -137,7 +135,7 @@ function payloads(
     case "LEADERINFO":
       return [acceptedEpoch + 1, acceptedEpoch, acceptedEpoch - 1]
         .filter((epoch) => epoch >= 0)
-        .map((epoch) => ({ type, epoch }) as EventObject);
+        .map((epoch) => ({ type, epoch, checksWitnesses: false }) as EventObject);
     case "DIFF":
       return lastZxid === NO_ZXID ? [] : [{ type, zxid: lastZxid } as EventObject];
     case "TRUNC":
@@ -160,8 +158,11 @@ function payloads(
         ...(observer === undefined ? [] : [{ type, from: observer, voter: false } as EventObject]),
       ];
     case "LEARNER_LEFT":
-      // The link broke before the learner introduced itself.
-      return [{ type, from: -1 } as EventObject];
+      // The link broke before the learner introduced itself, or while the leader waits.
+      return [-1, ...(lacksWitnesses(context) ? context.joined : [])].map((from) => ({
+        type,
+        from,
+      }));
 
     case "MEMBERSHIP_CHANGED": {
       const quorum = { voters: [...variant.voters, ...variant.observers] };
@@ -189,7 +190,13 @@ function withRefusals(event: EventObject, context: PeerContext, { disk }: PeerVa
 }
 
 const joined = (from: ServerId, voter: boolean, acceptedEpoch: number): EventObject =>
-  ({ type: "LEARNER_JOINED", from, voter, acceptedEpoch }) as EventObject;
+  ({
+    type: "LEARNER_JOINED",
+    from,
+    voter,
+    acceptedEpoch,
+    standing: acceptedEpoch > 0 ? "member" : "empty",
+  }) as EventObject;
 
 /** ACKEPOCHs of learners whose history equals the leader's, is older, or is more recent. */
 function epochAcks(

@@ -4,14 +4,11 @@
  * learners (leader-side.ts), answers of the disk, timers, and sockets. The outputs are read from
  * the server's effects and from its trace.
  */
-
 import type { EventObject } from "xstate";
-import { isEmptyCandidate } from "../../../spec/election/counting.ts";
 import type { PeerContext, PeerEvent } from "../../../spec/peer/setup.ts";
 import {
   type Epoch,
   makeZxid,
-  NO_EPOCH,
   type ServerId,
   type Vote,
   type Zxid,
@@ -91,6 +88,7 @@ export class PeerHarness extends RecordingHarness {
   override payloadIsOpen(type: string): boolean {
     return [
       "RECOVERED",
+      "ELECTED",
       "STANDALONE_REFUSED",
       "STORAGE_FAILED",
       "TRUNC",
@@ -170,10 +168,7 @@ export class PeerHarness extends RecordingHarness {
         return this.#appendLog(context);
 
       case "ELECTED":
-        return this.#elect(event.leader);
-
-      case "ENSEMBLE_FOUND":
-        return this.#showEnsemble();
+        return this.#elect(event);
 
       case "TREE_DIFFERS":
       case "EPOCH_OVERTAKEN":
@@ -263,9 +258,6 @@ export class PeerHarness extends RecordingHarness {
       case "acceptedEpoch.write":
       case "currentEpoch.write":
         this.#epochWanted = effect["epoch"] as number;
-        return [];
-      case "vote.revoke":
-        this.#epochWanted = NO_EPOCH;
         return [];
       case "log.truncate":
         return [`recovery start ${effect["zxid"]}`];
@@ -446,7 +438,7 @@ export class PeerHarness extends RecordingHarness {
   }
 
   /** The other voters agree with this server's vote for itself, or say that they have a leader. */
-  #elect(leader: ServerId): string | null {
+  #elect({ leader, doubtsLeader }: Extract<PeerEvent, { type: "ELECTED" }>): string | null {
     const chart = this.isolated.server.member.election?.chart;
     if (chart === undefined) return "a standalone server has no election";
 
@@ -460,18 +452,16 @@ export class PeerHarness extends RecordingHarness {
 
     if (chart.matches("settled")) return "the election has ended, and no other one has begun";
 
-    const { round, initialVote, hasSeenHistory } = chart.context;
+    const { round, initialVote } = chart.context;
     const { self } = this.#variant;
-    if (leader === self && hasSeenHistory && isEmptyCandidate(initialVote)) {
-      return "an empty server that has seen a history does not elect itself";
-    }
-
     const voters = this.#variant.voters.filter((id) => id !== self);
     const vote: Vote = {
       ...initialVote,
       leader,
       zxid: Math.max(initialVote.zxid, 1) as Zxid,
       electionEpoch: round,
+      // An empty server doubts a leader that has been a member, but not one that has run alone.
+      ...(doubtsLeader && { peerEpoch: 1 as Epoch, zxid: makeZxid(1, 1) }),
     };
 
     for (const from of voters) {
@@ -499,14 +489,6 @@ export class PeerHarness extends RecordingHarness {
       if (!hasEnded()) this.#notify(from, vote, "LOOKING");
     }
     return hasEnded() ? null : "the other servers' votes do not arrive";
-  }
-
-  /** Another voter votes with a txn of an epoch that this server knows nothing of. */
-  #showEnsemble(): string | null {
-    const from = Math.max(...this.#variant.voters) as ServerId;
-    const vote = { leader: from, zxid: makeZxid(1, 1), peerEpoch: 1 as Epoch, electionEpoch: 1 };
-    this.#notify(from, vote, "LOOKING");
-    return this.#hasReceived("ENSEMBLE_FOUND") ? null : "the other server's vote does not arrive";
   }
 
   /** Tells the server that the txn of a reconfig to these voters was applied. */

@@ -205,10 +205,7 @@ export class SuspicionHarness extends RecordingHarness {
         matches: () => context.leader === 3,
         send: sender("peer"),
       },
-      election: {
-        chart: { matches: () => context.leader === null, send: sender("election") },
-        refuses: () => false,
-      },
+      election: { chart: { matches: () => context.leader === null, send: sender("election") } },
       logger: ({ level, data }: LogMessage) => this.outputs.push(`log ${data?.["code"] ?? level}`),
       unexpected: (_: string, state: string, event: string) =>
         this.outputs.push(`unexpected ${event} in ${state}`),

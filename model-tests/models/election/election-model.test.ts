@@ -27,7 +27,7 @@ test("three servers elect a leader, whatever the order of messages", () => {
 // The model tries only one representative of each order of histories. This test justifies it: other
 // histories in the same order differ only in the servers' names.
 test("histories in the same order give the same graph, and other orders give graphs of the same size", () => {
-  const values = [0, 1].flatMap((epoch) => [1, 2].map((zxid) => [epoch, zxid] as const));
+  const values = [0, 1].flatMap((epoch) => [0, 1].map((zxid) => [epoch, zxid] as const));
   const orders = new Set<string>();
   const sizes = new Set<string>();
 

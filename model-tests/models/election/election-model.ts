@@ -13,7 +13,6 @@ import {
   type ElectionServer,
   type ElectionView,
   EVERYONE_SETTLES,
-  NO_EMPTY_LEADER,
 } from "../../../spec/invariants/election.invariants.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import type { ServerId, Vote } from "../../../spec/vocabulary.ts";
@@ -92,12 +91,6 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     return state;
   };
 
-  const properties = electionProperties<ElectionState>({ goals, decisionOf });
-  const noEmptyLeader = neverStep<ElectionState>(title(NO_EMPTY_LEADER), (_, after, action) => {
-    const couldKnowOfTxn = system.couldKnowOfTxn(after.words, actionOf(action).server);
-    return NO_EMPTY_LEADER.happens(decisionOf(action), couldKnowOfTxn);
-  });
-
   return {
     name,
     width: system.width,
@@ -105,8 +98,7 @@ export function electionModel(options: ElectionModelOptions): Model<ElectionStat
     successors: (words, emit) => system.successors(words, emit),
     decode,
     properties: {
-      ...properties,
-      neverStep: [...properties.neverStep, noEmptyLeader],
+      ...electionProperties<ElectionState>({ goals, decisionOf }),
       reachable: liveness ? [settles(title(EVERYONE_SETTLES), bounds)] : [],
     },
     actionKinds: ACTIONS,
@@ -252,15 +244,13 @@ export function electionBoundsText(bounds: ElectionBounds): string {
   } = bounds;
 
   const combinations = histories.reduce((product, { length }) => product * length, 1);
-  const empty = histories.filter((choice) => choice.flat().every((part) => part === 0)).length;
   const text = [
     `${voters} voters`,
     observers > 0 ? `${observers} observer` : "",
     asleep > 0 ? `${asleep} of them never up` : "",
     combinations === 1 ? "1 history" : `${combinations} histories`,
-    empty > 0 ? `${empty} empty` : "",
     start === "apart" ? "starting in any order" : "",
-    crashes > 0 ? `${crashes} crash${bounds.crashesEmpty ? " that empties a disk" : ""}` : "",
+    crashes > 0 ? `${crashes} crash` : "",
     breaks > 0 ? `${breaks} break` : "",
     epochs > 0 ? `${epochs} new epoch` : "",
     `<= ${rounds} rounds`,

@@ -11,20 +11,18 @@ import type { ElectionBounds } from "./election-system.ts";
 /** The histories that one server may start with, each as [currentEpoch, lastZxid]. */
 type Choice = ElectionBounds["histories"][number];
 
-/** The epoch is 0 or 1, and the zxid 1 or 2. */
+/** Epoch and zxid, each 0 or 1. */
 const ANY: Choice = [
+  [0, 0],
   [0, 1],
-  [0, 2],
+  [1, 0],
   [1, 1],
-  [1, 2],
 ];
-
-const EMPTY: Choice = [[0, 0]];
 
 /**
  * Different logs: the largest vote does not have the largest zxid, since the epoch counts first.
  */
-export const MIXED: ElectionBounds["histories"] = [[[0, 1]], [[0, 2]], [[1, 1]]];
+export const MIXED: ElectionBounds["histories"] = [[[0, 0]], [[0, 1]], [[1, 0]]];
 
 /** Three voters with any histories and no faults. The other bounds are derived from these. */
 export const CALM: ElectionBounds = {
@@ -54,28 +52,7 @@ const OBSERVER: ElectionBounds = {
   ...CRASH,
   voters: 2,
   observers: 1,
-  histories: [ANY, ANY, [[1, 2]]],
-};
-
-/** Two empty servers have been added to one with a txn, and are a quorum by themselves. */
-const ADDED: ElectionBounds = {
-  ...CALM,
-  start: "apart",
-  histories: [[[0, 1]], EMPTY, EMPTY],
-  epochs: 1,
-};
-
-/** An added server may miss the old one's own vote, and hear only whom that one follows. */
-const ADDED_AND_BREAK: ElectionBounds = { ...ADDED, breaks: 1, epochs: 0, rounds: 1 };
-
-/** A server may come back empty while votes still name its history. */
-const ADDED_AND_EMPTIED: ElectionBounds = {
-  ...ADDED,
-  start: "together",
-  crashes: 1,
-  crashesEmpty: true,
-  epochs: 0,
-  timersOutlastMessages: true,
+  histories: [ANY, ANY, [[1, 1]]],
 };
 
 /** Only three of five servers are up, so all three must agree. */
@@ -83,14 +60,14 @@ const THREE_OF_FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
   asleep: 2,
-  histories: [...MIXED, [[0, 1]], [[0, 1]]],
+  histories: [...MIXED, [[0, 0]], [[0, 0]]],
   timersOutlastMessages: true,
 };
 const CRASH_ANY_TIME: ElectionBounds = { ...ONE_ORDER, crashes: 1 };
 const FIVE: ElectionBounds = {
   ...CALM,
   voters: 5,
-  histories: [...MIXED, [[0, 1]], [[0, 2]]],
+  histories: [[[0, 0]], [[0, 1]], [[1, 0]], [[0, 0]], [[0, 1]]],
   timersOutlastMessages: true,
 };
 
@@ -104,8 +81,8 @@ function search(
   more: Partial<Search> = {},
 ): Search {
   const title = `election/${name}`;
-  // Liveness needs the complete graph, and a server that still has the data.
-  const liveness = more.maxDepth === undefined && !bounds.crashesEmpty;
+  // Liveness needs the complete graph.
+  const liveness = more.maxDepth === undefined;
   const load = async () => electionModel({ name: title, bounds, goals, liveness });
   return { name: title, bounds: electionBoundsText(bounds), length: "quick", load, ...more };
 }
@@ -118,9 +95,6 @@ export const ELECTION_SEARCHES: readonly Search[] = [
   search("new epoch", NEW_EPOCH, [quorum, withoutOne, again, late, laterEpoch]),
   search("apart, new epoch", APART_NEW_EPOCH, [quorum, withoutOne, again, late]),
   search("observer", OBSERVER, [quorum, again, late]),
-  search("added servers", ADDED, [quorum, withoutOne, again, late]),
-  search("added servers, break", ADDED_AND_BREAK, [quorum]),
-  search("added servers, emptied disk", ADDED_AND_EMPTIED, [quorum, again]),
   search("three of five", THREE_OF_FIVE, [quorum, withoutOne, again]),
   search("crash, any timing", CRASH_ANY_TIME, [quorum, withoutOne, again, late], {
     length: "long",

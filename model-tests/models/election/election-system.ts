@@ -35,9 +35,6 @@ export interface ElectionBounds {
 
   readonly crashes: number;
 
-  /** Whether a crash also empties the server's disk. */
-  readonly crashesEmpty?: boolean;
-
   /** Total number of channels that break. */
   readonly breaks: number;
 
@@ -108,7 +105,6 @@ const epochsIn = (spent: number): number => (spent >> 8) & 15;
 function historyWord(epoch: number, zxid: number): number {
   return epoch * 64 + zxid;
 }
-const EMPTY = historyWord(0, 0);
 export const epochOfWord = (word: number): Epoch => (word >> 6) as Epoch;
 export const zxidOfWord = (word: number): Zxid => (word & 63) as Zxid;
 
@@ -128,8 +124,6 @@ export class ElectionSystem {
   readonly #spent: number;
   /** One bit for each server that has completed discovery and synchronization. */
   readonly #established: number;
-  /** One bit for each empty server that has received a vote with a txn since its start. */
-  readonly #hasHeardOfTxn: number;
 
   readonly #scratch: Int32Array;
 
@@ -144,8 +138,7 @@ export class ElectionSystem {
     this.#disks = this.net.width;
     this.#spent = this.#disks + size;
     this.#established = this.#spent + 1;
-    this.#hasHeardOfTxn = this.#established + 1;
-    this.width = this.#hasHeardOfTxn + 1;
+    this.width = this.#established + 1;
     this.#scratch = new Int32Array(this.width);
   }
 
@@ -157,31 +150,14 @@ export class ElectionSystem {
     return words[this.#disks + i] as number;
   }
 
-  /**
-   * Whether the server is empty, and has heard of a txn or is connected to a server that has
-   * started with one. A server that got its txn later may have voted as an empty one before.
-   */
-  couldKnowOfTxn(words: Words, i: number): boolean {
-    if (this.history(words, i) !== EMPTY) return false;
-    if ((((words[this.#hasHeardOfTxn] as number) >> i) & 1) === 1) return true;
-
-    for (let j = 0; j < this.size; j++) {
-      const isConnected = j !== i && this.net.isUp(words, i, j) && this.net.isRunning(words, j);
-      const hasStartedWithTxn = this.bounds.histories[j]!.every(([, zxid]) => zxid > 0);
-      if (isConnected && hasStartedWithTxn && this.history(words, j) !== EMPTY) return true;
-    }
-    return false;
-  }
-
   initial(emit: (words: Words) => void): void {
     const { net } = this;
     const words = this.#scratch;
     const seen = new Set<string>();
 
     for (const histories of combinations(this.bounds.histories)) {
-      // Histories in the same order behave alike, unless one is empty or new epochs change them.
-      const hasEmpty = histories.some(([epoch, zxid]) => epoch === 0 && zxid === 0);
-      const order = hasEmpty ? JSON.stringify(histories) : orderOf(histories);
+      // Histories in the same order behave alike, unless new epochs change them.
+      const order = orderOf(histories);
       if (this.bounds.epochs === 0 && seen.has(order)) continue;
       seen.add(order);
 
@@ -304,8 +280,6 @@ export class ElectionSystem {
   readonly #crash = (words: Words, i: number): void => {
     this.#leave(words, i);
     words[this.#spent] = (words[this.#spent] as number) + A_CRASH;
-    words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) & ~(1 << i);
-    if (this.bounds.crashesEmpty) words[this.#disks + i] = EMPTY;
     this.net.crash(words, i);
   };
 
@@ -318,13 +292,7 @@ export class ElectionSystem {
 
   readonly #notice = (words: Words, i: number, j: number): void => this.net.notice(words, i, j);
 
-  readonly #deliver = (words: Words, i: number, j: number): void => {
-    const { vote } = this.voters.messages.get(this.net.underWay(words, j, i))!;
-    if (vote.zxid > 0 && this.history(words, i) === EMPTY) {
-      words[this.#hasHeardOfTxn] = (words[this.#hasHeardOfTxn] as number) | (1 << i);
-    }
-    this.net.deliver(words, i, j);
-  };
+  readonly #deliver = (words: Words, i: number, j: number): void => this.net.deliver(words, i, j);
 
   /**
    * Discovery and synchronization, as far as votes depend on them: a new epoch, and the leader's
@@ -401,7 +369,7 @@ export class ElectionSystem {
 /**
  * The order of the servers' histories, with ties decided by server id. As long as there is no new
  * epoch, the other fields of a vote follow from the server it names, so histories in the same order
- * give the same graph, if none is empty (tested in election-model.test.ts).
+ * give the same graph (tested in election-model.test.ts).
  */
 export function orderOf(histories: readonly (readonly [number, number])[]): string {
   const words = histories.map(([epoch, zxid]) => historyWord(epoch, zxid));

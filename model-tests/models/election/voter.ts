@@ -4,12 +4,8 @@
  * code runs only once for each pair of a state and an event.
  */
 
-import { matchesState, type StateValue, type StateValueFrom } from "xstate";
-import {
-  type ElectionContext,
-  type ElectionEvent,
-  isEmptyCandidate,
-} from "../../../spec/election/counting.ts";
+import type { StateValueFrom } from "xstate";
+import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
 import {
   electionMachine,
   MIN_NOTIFICATION_INTERVAL_MS,
@@ -73,10 +69,7 @@ export class Voters {
       snapshotKey: JSON.stringify,
       eventKey: JSON.stringify,
       step: (state, event) =>
-        this.#run(contextOf(state).self, state, (role) => {
-          if (event.type === "NOTIFICATION") role.heard(event.from, event.vote);
-          role.chart.send(event as ElectionEvent);
-        }),
+        this.#run(contextOf(state).self, state, ({ chart }) => chart.send(event as ElectionEvent)),
     });
 
     // Id 0 of each pool means that nothing was sent or decided.
@@ -216,27 +209,17 @@ function receivedVotes(ballots: Readonly<Record<number, Ballot>>): ReceivedVote[
 
 /**
  * Removes data that no later step reads: waiting times, the order in which channels ended, and, if
- * the election has finished, all received votes. So the wait for a silent voter never runs out.
+ * the election has finished, all received votes.
  */
 function withoutDeadMemory(state: ChartState): ChartState {
   const context = contextOf(state);
   const settled = phaseOf(state) !== "looking";
-  const { initialVote } = context;
-
-  // Only a server that is still empty reads what it has heard of others, even after its election.
-  const isEstablished = matchesState("settled.established", state.value as StateValue);
-  const isEmpty = isEmptyCandidate(initialVote) && !isEstablished;
-  const hasSeenHistory = isEmpty && context.hasSeenHistory;
-
   const kept: ElectionContext = {
     ...context,
     resendIntervalMs: MIN_NOTIFICATION_INTERVAL_MS,
-    waitedMs: 0,
     unreachable: [...context.unreachable].sort(),
-    hasSeenHistory,
-    heardFrom: isEmpty && !hasSeenHistory ? [...context.heardFrom].sort() : [],
     // The round in `initialVote` is always overwritten before it is read.
-    initialVote: { ...(settled && !isEmpty ? context.proposal : initialVote), electionEpoch: 0 },
+    initialVote: { ...(settled ? context.proposal : context.initialVote), electionEpoch: 0 },
     ...(settled ? { ballots: {}, outOfElection: {} } : {}),
   };
   return { ...state, context: kept };

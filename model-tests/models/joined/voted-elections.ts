@@ -7,7 +7,6 @@
  * `words` is a state of the model, and `i` and `j` are servers, counted from 0.
  */
 
-import { isEmptyCandidate } from "../../../spec/election/counting.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../model-checker/model.ts";
 import type { ElectionNet } from "../election/election-net.ts";
@@ -69,14 +68,6 @@ export class VotedElections implements Elections {
         if (i !== j && net.underWay(words, j, i) !== 0) {
           this.#step(steps, "hear", i, j, (next) => net.deliver(next, i, j));
         }
-      }
-
-      // An empty server waits for a late one until it has found that one unreachable.
-      const { phase, vote } = net.server(words, i);
-      const waits = phase === "looking" && isEmptyCandidate(vote);
-      for (const j of waits ? this.#bounds.late.map((id) => id - 1) : []) {
-        if (net.isRunning(words, j) || !net.mayNotice(words, i, j)) continue;
-        this.#step(steps, "out of reach", i, j, (next) => net.notice(next, i, j));
       }
 
       // Timers are assumed to be slower than messages, so a server's timer fires only while no

@@ -127,7 +127,6 @@ const FAULTLESS_STEPS: readonly ActionKind[] = [
   "learner takes",
   "hear",
   "wait's end",
-  "out of reach",
 ];
 
 const LEADER = 0;

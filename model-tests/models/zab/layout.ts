@@ -31,8 +31,9 @@ export interface ZabBounds {
   readonly repairs?: true;
 
   /**
-   * Whether an empty server takes itself for a new one (`db.autocreate`), until it learns from the
-   * first vote of another server that it is not. It then joins only a leader that a quorum names.
+   * Whether empty servers start with the default settings. Otherwise an emptied one has no vote
+   * (`db.autocreate=false`), and the operator has vouched for those that are new at the start, so
+   * that any quorum may begin the first epoch.
    */
   readonly seemsNew?: true;
 
@@ -156,7 +157,6 @@ export const ACTION_KINDS = [
   "hear",
   "repeat",
   "wait's end",
-  "out of reach",
 ] as const;
 
 export type ActionKind = (typeof ACTION_KINDS)[number];

@@ -5,7 +5,7 @@
  * Servers are counted from 0, and a set of servers is a bit mask.
  */
 
-import { NO_EPOCH, NO_ZXID } from "../../../spec/vocabulary.ts";
+import { NO_ZXID } from "../../../spec/vocabulary.ts";
 import type { Words } from "../../model-checker/model.ts";
 import type { ElectionSteps, Elections } from "./elections.ts";
 import { actionOf, type ZabBounds } from "./layout.ts";
@@ -91,7 +91,7 @@ export class Oracle implements Elections {
         continue;
       }
 
-      const needsWitnesses = this.#bounds.seemsNew && steps.info(server).vote.epoch === NO_EPOCH;
+      const needsWitnesses = this.#bounds.seemsNew && steps.info(server).vote.epoch === 0;
       if (needsWitnesses && !this.#isNamedByQuorum(steps, leader)) continue;
 
       const next = steps.fresh();
@@ -100,7 +100,7 @@ export class Oracle implements Elections {
     }
   }
 
-  /** In fast leader election, a server without a vote waits for this (`revealsRunningEnsemble`). */
+  /** In fast leader election, a late server waits for this (`revealsRunningEnsemble`). */
   #isNamedByQuorum(steps: ElectionSteps, leader: number): boolean {
     let mask = 0;
     for (let server = 0; server < this.#bounds.servers; server++) {

@@ -189,6 +189,9 @@ function renameServer(state: ServerState, to: Rename): ServerState {
         ...context,
         self: to(context.self),
         leader: context.leader === null ? null : to(context.leader),
+        standings: Object.fromEntries(
+          Object.entries(context.standings).map(([id, it]) => [to(Number(id) as ServerId), it]),
+        ),
         joined: all(context.joined),
         epochAcked: all(context.epochAcked),
         synced: all(context.synced),

@@ -83,8 +83,6 @@ function describe(machines: ZabMachines, at: ZabLayout, action: number): ActionD
       return { lane, text: `${server} repeats itself` };
     case "wait's end":
       return { lane, text: `${server} has waited long enough` };
-    case "out of reach":
-      return { lane, text: `${server} finds ${peer} out of reach` };
     case "cut":
       return { lane: null, text: `cut ${server} ${peer}` };
     default:

@@ -65,6 +65,7 @@ const LIVENESS: ZabProperties = {
 };
 
 const TWO_EPOCHS_COMMIT = "two epochs commit";
+const NEW_ENSEMBLE_MISSES = [TWO_EPOCHS_COMMIT];
 
 /** `beyond`: goals that are not reachable within these bounds. */
 function search(
@@ -137,6 +138,7 @@ export const ZAB_SEARCHES: readonly Search[] = [
   search("zab/short committedLog", "quick", SHORT_COMMITTED_LOG),
   search("zab/any leader", "quick", ANY_LEADER),
   search("zab/crash and break", "quick", CRASH_AND_BREAK),
+  search("zab/new ensemble", "quick", { ...ONE_CRASH, seemsNew: true }, NEW_ENSEMBLE_MISSES),
   search("zab/two crashes", "long", TWO_CRASHES),
   search("zab/three epochs", "long", THREE_EPOCHS),
   search("zab/all faults, one txn", "long", ALL_FAULTS_ONE_TXN, [TWO_EPOCHS_COMMIT]),

@@ -3,6 +3,7 @@
  * `rejoin`, the server gives up its data in favour of the others'. With `force-new-ensemble`, it
  * gives up the others in favour of its data. Neither command deletes a txn.
  */
+import type { Declaration } from "../../../spec/ensemble/standing.machine.ts";
 import {
   type Epoch,
   epochOf,
@@ -14,7 +15,7 @@ import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
 import { EpochFiles } from "../../server/persistence/epoch-files.ts";
 import { originIn, REPAIR_METADATA, votersIn } from "../../server/persistence/epoch-metadata.ts";
 import { IDENTITY_FILE } from "../../server/persistence/identity-file.ts";
-import { remove } from "../../server/persistence/job.ts";
+import { remove, write } from "../../server/persistence/job.ts";
 import { placed, setAside } from "../../server/persistence/set-aside.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { runJob } from "./disk-calls.ts";
@@ -68,19 +69,27 @@ async function promiseOf(directory: DataDirectory): Promise<Epoch> {
 
 /**
  * Makes the server forget the voters under which it has last served, so that it needs only a quorum
- * of those in its configuration.
+ * of those in its configuration. At its next start, it also waits for no server with data.
+ * @param options.hasOtherVoters whether its configuration names servers that may have data
  * @returns the voters that it has forgotten
- * @throws Refusal if the server has no whole history of its own
+ * @throws Refusal if the new ensemble could have no whole history
  */
-export async function forgetVoters(directory: DataDirectory): Promise<readonly ServerId[]> {
+export async function forgetVoters(
+  directory: DataDirectory,
+  { hasOtherVoters = false } = {},
+): Promise<readonly ServerId[]> {
+  const { disk } = directory;
   const { currentEpoch, epochMetadata } = await directory.readEpochFiles();
-  if (epochMetadata === REPAIR_METADATA || currentEpoch === NO_EPOCH) {
+
+  // A directory without epoch files is not that of a server that waits, so its path may be wrong.
+  const mayBeEmpty = hasOtherVoters && currentEpoch !== null;
+  if (epochMetadata === REPAIR_METADATA || (currentEpoch === NO_EPOCH && !mayBeEmpty)) {
     throw new Refusal(
       "This server was waiting for the data of the others, so its history may be incomplete. " +
         "Continue from another server, or see `zoetrope salvage --help`.",
     );
   }
-  if ((await directory.lastZxid()) <= 0) {
+  if ((await directory.lastZxid()) <= 0 && !mayBeEmpty) {
     throw new Refusal(
       "This server has no transaction on its disk, so the new ensemble would be empty. Check " +
         "its dataDir. An observer stores transactions only with syncEnabled=true.",
@@ -89,7 +98,10 @@ export async function forgetVoters(directory: DataDirectory): Promise<readonly S
 
   const voters = votersIn(epochMetadata);
   if (voters.length > 0 && currentEpoch !== null) {
-    await runJob(new EpochFiles(directory.disk).store("currentEpoch", currentEpoch));
+    await runJob(new EpochFiles(disk).store("currentEpoch", currentEpoch));
   }
+
+  const declaration: Declaration = "force-new-ensemble";
+  await runJob(write(disk, "data", declaration, 0, [], { sync: true }));
   return voters;
 }

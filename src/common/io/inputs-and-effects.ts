@@ -56,15 +56,7 @@ export type SocketInput =
   /** Answers `socket.drain`. */
   | { readonly type: "SOCKET_DRAINED"; readonly socket: SocketId }
   /** The socket ended, was reset or could not connect. This is its last input. */
-  | {
-      readonly type: "SOCKET_CLOSED";
-      readonly socket: SocketId;
-      readonly error?: string;
-      /** Set if the peer accepted the connection, but a TLS handshake or a login timed out. */
-      readonly isPeerSilent?: true;
-    };
-
-export type SocketClosed = Extract<SocketInput, { type: "SOCKET_CLOSED" }>;
+  | { readonly type: "SOCKET_CLOSED"; readonly socket: SocketId; readonly error?: string };
 
 /** Something that has happened, which the host passes to the server. */
 export type Input =

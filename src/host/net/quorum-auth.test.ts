@@ -9,7 +9,7 @@ import {
 } from "../../common/protocol/quorum/quorum-auth-packet.ts";
 import { simCryptography } from "../../testing/host/sim-cryptography.ts";
 import { withLogins } from "./quorum-auth.ts";
-import { plain, SilentPeerError, type Transport } from "./transport.ts";
+import { plain, type Transport } from "./transport.ts";
 
 const challenge = writeQuorumAuthPacket(
   QuorumAuthStatus.inProgress,
@@ -149,24 +149,4 @@ test("after a refused login, late data is dropped and a late error does not end 
   await call(plain, member("quorum", "right", withLateData).server(passedOn, passedOn));
   expect(() => refused[0]!.emit("error", systemError("EPIPE", "write"))).not.toThrow();
   expect(passedOn).not.toHaveBeenCalled();
-});
-
-test("a login that gets no answer on the election port ends with a silent peer", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const server = createServer((socket) => socket.resume());
-  onTestFinished(() => void server.close());
-  await once(server.listen(0, "127.0.0.1"), "listening");
-
-  const { port } = server.address() as AddressInfo;
-  const socket = member("election", "right").connect(
-    "127.0.0.1",
-    port,
-    () => {},
-    () => {},
-  );
-  await once(socket, "connect");
-  vi.advanceTimersByTime(5000);
-
-  expect(socket.errored).toBeInstanceOf(SilentPeerError);
 });

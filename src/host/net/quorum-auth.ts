@@ -15,7 +15,7 @@ import {
 } from "../../server/auth/quorum-login.ts";
 import { setLongTimeout } from "../long-timeout.ts";
 import type { OnData } from "./shared-receive-buffer.ts";
-import { closeOnError, SilentPeerError, type Transport } from "./transport.ts";
+import { closeOnError, type Transport } from "./transport.ts";
 
 export interface QuorumAuthOptions extends QuorumLoginOptions {
   readonly logger: Logger;
@@ -75,11 +75,9 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
     const name = `login.${port}.${loginCount}`;
     let cancelTimer = (): void => {};
 
-    const step = (input: LoginInput): void => {
-      for (const effect of login.step(input)) perform(effect, input);
-    };
+    const step = (input: LoginInput): void => login.step(input).forEach(perform);
 
-    function perform(effect: LoginOutput, cause: LoginInput): void {
+    function perform(effect: LoginOutput): void {
       switch (effect.type) {
         case "socket.write":
           write.call(socket, effect.bytes);
@@ -125,9 +123,7 @@ export function withLogins(inner: Transport, options: QuorumAuthOptions): Transp
             message: `Another server ${effect.reason} on its ${port} port`,
             data: { server: `${remoteAddress}:${remotePort}`, user: auth.login?.username },
           });
-          socket.destroy(
-            cause.type === "TIMER_FIRED" ? new SilentPeerError(effect.reason) : undefined,
-          );
+          socket.destroy();
           break;
 
         case "timer":

@@ -59,9 +59,7 @@ test("a connection that is not made in time is given up", async () => {
   vi.spyOn(dns, "lookup").mockReturnValue(new Promise(() => {}));
   const end = dial(host, 2888, { address: "never-resolved.test", timeoutMs: 20 });
 
-  const closed = await end.gets("SOCKET_CLOSED");
-  expect(closed).toMatchObject({ error: "no response within 20 ms" });
-  expect(closed).not.toHaveProperty("isPeerSilent");
+  expect(await end.gets("SOCKET_CLOSED")).toMatchObject({ error: "no response within 20 ms" });
 });
 
 test("a client is known by its own address, in the form that ACLs use", async () => {

@@ -28,7 +28,6 @@ import {
   type OnAccepted,
   plain,
   plainAddress,
-  SilentPeerError,
   type Transports,
   tcpSocketOf,
 } from "./transport.ts";
@@ -99,7 +98,7 @@ interface HostSocket extends Duplex {
   /** The TCP or TLS connection. For a WebSocket, that is not the stream itself. */
   carrier: Socket;
   /** The error that closed the socket. */
-  failure: NodeJS.ErrnoException | undefined;
+  failure: string | undefined;
   /** Whether a write copies its bytes at once, as TLS does to encrypt them. */
   copiesOnWrite: boolean;
   isForElection: boolean;
@@ -156,15 +155,14 @@ export class Sockets {
     };
 
     this.#onClose = function () {
-      const { hostId: socket, failure } = this;
+      const { hostId: socket, failure: error } = this;
       sockets.delete(socket);
       options.lateHeartbeats?.closed(this);
-      deliver({
-        type: "SOCKET_CLOSED",
-        socket,
-        ...(failure !== undefined && { error: describe(failure) }),
-        ...(failure instanceof SilentPeerError && { isPeerSilent: true }),
-      });
+      deliver(
+        error === undefined
+          ? { type: "SOCKET_CLOSED", socket }
+          : { type: "SOCKET_CLOSED", socket, error },
+      );
     };
   }
 
@@ -321,10 +319,10 @@ export class Sockets {
     };
     const socket = this.#options.transports[to].connect(host, port, ready, this.#onData);
 
-    const cancelTimer = setLongTimeout(() => {
-      const message = `no response within ${timeoutMs} ms`;
-      socket.destroy(socket.connecting ? new Error(message) : new SilentPeerError(message));
-    }, timeoutMs);
+    const cancelTimer = setLongTimeout(
+      () => socket.destroy(new Error(`no response within ${timeoutMs} ms`)),
+      timeoutMs,
+    );
     socket.once("close", cancelTimer);
 
     descriptorBudget.opened(socket);
@@ -577,7 +575,7 @@ function endUnlessPaused(socket: Duplex): void {
 }
 
 function recordFailure(this: Duplex, cause: NodeJS.ErrnoException): void {
-  if (cause !== DISCARDED) (this as HostSocket).failure = cause;
+  if (cause !== DISCARDED) (this as HostSocket).failure = describe(cause);
 }
 
 const NOTHING = Buffer.alloc(0);

@@ -37,9 +37,6 @@ export function closeOnError(this: Socket): void {
   this.destroy();
 }
 
-/** Ends a connection that a peer's kernel has accepted, but on which its process says nothing. */
-export class SilentPeerError extends Error {}
-
 /** TCP without encryption. */
 export const plain: Transport = {
   server: (accepted, onData) => sharedBufferServer((socket) => accepted(socket, null), onData),

@@ -245,28 +245,32 @@ export function adviceToObeyFiles(paths: ServerPaths): string {
 export const RAISE_FILE_LIMIT =
   "raise the limit of open files (ulimit -n, or LimitNOFILE in a unit of systemd)";
 
-export const EMPTY_SERVER =
-  "This server is empty, but its ensemble is not new. It may have lost writes that it had " +
-  "acknowledged, so it has no vote until it has copied the data from a leader.";
+/** The voters for which a leader waits, because together they are a quorum. */
+export interface WaitForData {
+  readonly absent: readonly ServerId[];
+  readonly empty: readonly ServerId[];
 
-export const AWAITS_SERVER_WITH_DATA =
-  "This server is empty, and has heard that another member has data, so it elects no empty " +
-  "server. Start the members that have data; a majority of the old members is needed. To begin " +
-  "without that data, stop all servers, and then start only the empty ones.";
-
-export function awaitsSilentVoters(ids: readonly number[]): string {
-  return (
-    "This server is empty, and waits for up to a minute for the vote of " +
-    `server ${ids.join(", ")}, which may still be loading its data.`
-  );
+  /** Whether none of the voters that are present has data. */
+  readonly mayBeNew: boolean;
 }
 
-/** The command is for the other servers, whose paths this one does not know. */
-export const ADVICE_FOR_EMPTY_SERVER =
-  "The other servers must elect that leader, so start those that are missing. Only if they will " +
-  "never run again, continue without the writes that only they have: stop all servers, run " +
-  "`zoetrope force-new-ensemble` with the zoo.cfg of each server that has data, create a file " +
-  "named `initialize` in the dataDir of each empty server, and start them.";
+export function explainWait({ absent, empty, mayBeNew }: WaitForData, paths: ServerPaths): string {
+  const list = (title: string, ids: readonly ServerId[]): string =>
+    ids.length === 0 ? "" : `${title}: server ${ids.join(", ")}. `;
+
+  const reason = mayBeNew
+    ? "A new ensemble needs all its voters once, because a missing one may have data."
+    : "Together they are a quorum, which may have acknowledged writes that no other server has.";
+  const remedy =
+    absent.length > 0 ? "Start the missing servers." : "Check the empty ones' volumes.";
+
+  return (
+    `The ensemble waits for servers with data. ${list("Missing", absent)}${list("Empty", empty)}` +
+    `${reason} ${remedy} Only if their data is lost for good or never existed, continue without ` +
+    "it: stop this server, run the following command, and start the server again: " +
+    commandFor(paths, "force-new-ensemble")
+  );
+}
 
 /** A leader turns away one of Apache's servers, whose history it would erase. */
 export function apacheHistoryAtStake(sid: ServerId, lastZxid: Zxid): LogMessage {

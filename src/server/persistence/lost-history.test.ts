@@ -54,14 +54,14 @@ describe("a server that lost its history and received a leader's snapshot", () =
     expect(recoveredEpoch(server.restarted({ autoCreate: false }))).toBe(2);
   });
 
-  test("remembers this with db.autocreate too, because it is no longer empty", () => {
-    expect(recoveredEpoch(synchronized().restarted({ autoCreate: true }))).toBe(-1);
+  test("has no epoch with db.autocreate either, although it is no longer empty", () => {
+    expect(recoveredEpoch(synchronized().restarted({ autoCreate: true }))).toBe(0);
   });
 
-  test("can vote if the operator declares the data valid", () => {
+  test("can vote with the file `initialize`, but has no epoch", () => {
     const marked = synchronized();
     marked.disk.put("data", "initialize", Buffer.alloc(0));
-    expect(recoveredEpoch(marked.restarted({ autoCreate: false }))).toBe(1);
+    expect(recoveredEpoch(marked.restarted({ autoCreate: false }))).toBe(0);
   });
 });
 

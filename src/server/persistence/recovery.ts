@@ -11,6 +11,7 @@
  */
 import { hasNothingToKeep, originOf, withOrigin } from "../../../spec/ensemble/histories.ts";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
+import type { Declaration } from "../../../spec/ensemble/standing.machine.ts";
 import { recoveryMachine } from "../../../spec/storage/recovery.machine.ts";
 import {
   type Cut,
@@ -85,8 +86,8 @@ import type {
 /** The same limit as in FileSnap. Older snapshots can hardly be completed from the logs. */
 const MAX_SNAPSHOTS = 100;
 
-/** With this file, an operator declares that the directory is empty on purpose. */
-const INITIALIZE_FILE = "initialize";
+/** The files in dataDir with which an operator declares something, the stronger one first. */
+const DECLARATIONS: readonly Declaration[] = ["force-new-ensemble", "initialize"];
 
 /** What an interrupted write of currentEpoch leaves behind. */
 const UNFINISHED_EPOCH_FILE = "currentEpoch.tmp";
@@ -114,6 +115,8 @@ type RecoveryResult = Extract<RecoveryEffect, { type: "recovery.recovered" }>;
 interface RecoveryFindings {
   /** The second line of currentEpoch. */
   readonly epochMetadata: string | null;
+
+  readonly declaration: Declaration | null;
 
   /** null unless only committed txns were to be applied. */
   readonly commits: KnownCommits | null;
@@ -195,6 +198,8 @@ export class Recovery {
 
   /** The second line of currentEpoch. */
   #epochMetadata: string | null = null;
+
+  #declaration: Declaration | null = null;
 
   /** Epoch files whose old content is copied for the operator before they are overwritten. */
   readonly #epochFilesToKeep = new Set<string>();
@@ -332,15 +337,16 @@ export class Recovery {
     const limit = this.#truncateTo ?? Number.POSITIVE_INFINITY;
     this.#snapshots = snapshots.filter((file) => file.zxid <= limit).slice(0, MAX_SNAPSHOTS);
 
-    // `initialize` counts only once. If it stayed, a later loss of the data would look intended. A
+    // A declaration counts only once. If it stayed, a later loss of the data would look intended. A
     // commit mark among the snapshots is from an earlier version, and is not written any more.
     const earlierMarks = config.separateLogDir ? snapFiles.filter(isCommitMark) : [];
-    const initialize = dataFiles.some((file) => file.name === INITIALIZE_FILE);
+    const declared = DECLARATIONS.filter((file) => dataFiles.some(({ name }) => name === file));
+    this.#declaration = declared[0] ?? null;
     this.#removals = [
       ...snapshots.filter((file) => file.zxid > limit).map(removeSnapshot),
       ...snapFiles.filter((file) => isLeftover(file.name)).map(removeLeftover),
       ...earlierMarks.map(removeLeftover),
-      ...(initialize ? [{ kind: "removeMarker", file: INITIALIZE_FILE } as const] : []),
+      ...declared.map((file): Cut => ({ kind: "removeMarker", file })),
     ];
 
     this.#historyFiles = [
@@ -356,7 +362,7 @@ export class Recovery {
       type: "LISTED",
       snapshots: this.#snapshots.map((file) => file.name),
       hasLogs: this.#logs.length > 0,
-      initialize,
+      initialize: declared.length > 0,
     };
   }
 
@@ -755,6 +761,7 @@ export class Recovery {
     const hasHistory = result.lastZxid !== NO_ZXID;
     recovered(result, {
       epochMetadata: this.#epochMetadata,
+      declaration: this.#declaration,
       commits: hasHistory && config.epochFiles ? this.#commits : null,
       hadCommitted,
       snapshot: this.#snapshot,

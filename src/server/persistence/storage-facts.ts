@@ -5,6 +5,7 @@
  * A fact says that something has become durable, or has failed. The server must not acknowledge a
  * txn or an epoch before the storage has reported the fact for it.
  */
+import type { Declaration } from "../../../spec/ensemble/standing.machine.ts";
 import type { StorageFailure } from "../../../spec/storage/recovery-setup.ts";
 import type { Epoch, Zxid } from "../../../spec/vocabulary.ts";
 import type { Effects } from "../../common/io/inputs-and-effects.ts";
@@ -49,6 +50,8 @@ export type StorageFact =
       readonly damaged?: true;
       /** The second line of currentEpoch, if any; also set for a standalone server. */
       readonly epochMetadata?: string;
+      /** What the operator has said with a file in dataDir. */
+      readonly declaration?: Declaration;
       /** Only with `appliesOnlyCommitted`: which txns of the log are not in the database. */
       readonly commits?: KnownCommits;
       /** With `damaged`: the last txn that the lost history is known to have had committed. */

@@ -335,7 +335,7 @@ export class Storage {
 
     const recovered: RecoveryOptions["recovered"] = (result, found) => {
       const { lastZxid, currentEpoch, acceptedEpoch, damage } = result;
-      const { epochMetadata, commits, hadCommitted, snapshot, logs } = found;
+      const { epochMetadata, declaration, commits, hadCommitted, snapshot, logs } = found;
       counters?.recoveryMs.add(Math.floor(environment.monotonicMs() - sinceMs));
       counters?.recoveredTxns.add(replayedTxns);
       if (setsAside) this.#filesSetAside();
@@ -356,6 +356,7 @@ export class Storage {
         truncatedTo: truncateTo,
         ...(damage === null ? {} : { damaged: true }),
         ...(epochMetadata === null ? {} : { epochMetadata }),
+        ...(declaration === null ? {} : { declaration }),
         ...(commits === null ? {} : { commits }),
         ...(hadCommitted === NO_ZXID ? {} : { hadCommitted }),
       });

@@ -14,7 +14,7 @@ import { ChartRunners } from "../../common/charts/chart-runners.ts";
 import type { ChartStepListener } from "../../common/charts/chart-trace.ts";
 import type { Cryptography } from "../../common/io/cryptography.ts";
 import type { Environment, Logger } from "../../common/io/environment.ts";
-import type { Effects, ListenPort, SocketClosed } from "../../common/io/inputs-and-effects.ts";
+import type { Effects, ListenPort } from "../../common/io/inputs-and-effects.ts";
 import type { Timers } from "../../common/io/timers.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { decodeTxn, typeOfEntry } from "../../common/protocol/txn.ts";
@@ -40,6 +40,7 @@ import {
 import { ElectionRole } from "./election/election-role.ts";
 import { Suspicion } from "./failure-detection/suspicion.ts";
 import { beatMsOf } from "./failure-detection/suspicion-options.ts";
+import { WitnessWatch } from "./failure-detection/witness-watch.ts";
 import { EarlyLearners } from "./leader/early-learners.ts";
 import type { LeaderRole } from "./leader/leader-role.ts";
 import type { LeaderClients, LeaderServices } from "./leader/leader-services.ts";
@@ -55,6 +56,7 @@ import { ObservedServer } from "./observer/observed-server.ts";
 import { Peer } from "./peer.ts";
 import type { Replica } from "./replica/replica.ts";
 import { OwnHistory } from "./services/own-history.ts";
+import { OwnStanding } from "./services/own-standing.ts";
 import type { PeerChart } from "./services/peer-chart.ts";
 import type { ElectionServices, RoleLinks, RoleServices } from "./services/role-services.ts";
 
@@ -102,6 +104,8 @@ export class EnsembleMember {
   readonly membership: EnsembleMembership;
   readonly identity: EnsembleIdentity;
   readonly secret: EnsembleSecret;
+  readonly standing: OwnStanding;
+  readonly witnessWatch: WitnessWatch;
   readonly roles: Peer["roles"];
   readonly observed: ObservedServer;
   readonly suspicion: Suspicion;
@@ -148,7 +152,8 @@ export class EnsembleMember {
       membership: this.membership,
       versionOf: (id) => this.#electionPort.versionOf(id),
     });
-    this.#history = new OwnHistory(options);
+    this.standing = new OwnStanding(this.quorum.voters.filter((id) => id !== config.serverId));
+    this.#history = new OwnHistory({ ...options, standing: this.standing });
     this.#floor = new ExpiryFloor(options.environment, limitsOf(config).syncLimitMs);
 
     this.ports = new OwnPorts({ ...options, membership: this.membership });
@@ -173,7 +178,6 @@ export class EnsembleMember {
       history: this.#history,
       newSocket: () => options.newSocket("election"),
       role: () => required(this.election, "Only a member of an ensemble uses the election port."),
-      ensembleFound: () => this.#peer.ensembleFound(),
       beatMs: beatMsOf(config),
       peerAppeared: (peer) => this.suspicion.sendHeartbeat(peer),
     });
@@ -197,6 +201,14 @@ export class EnsembleMember {
       election: this.election,
       membership: this.membership,
       learnsFrom: () => this.learnsFrom,
+    });
+    this.witnessWatch = new WitnessWatch({
+      ...options,
+      peer: this.peer,
+      standing: this.standing,
+      membership: this.membership,
+      reaches: (id) => this.reaches(id),
+      peersWithoutEpoch: () => this.suspicion.withoutEpoch,
     });
   }
 
@@ -299,6 +311,7 @@ export class EnsembleMember {
     leader?.tick({ isFullTick: this.#halfTicks % 2 === 0 });
     standalone?.tick();
     this.#peer.tick();
+    this.witnessWatch.tick();
   }
 
   /** The txn of a reconfig to this configuration was applied to the tree. */
@@ -391,11 +404,12 @@ export class EnsembleMember {
 
   /** A connection has ended, or could not be opened. */
   closed(
-    { socket, error, isPeerSilent }: SocketClosed,
+    socket: number,
     owner: "election" | "leader" | "learner",
+    error: string | undefined,
   ): void {
     if (owner === "election") {
-      this.#electionPort.channels.closed(socket, { isPeerSilent: isPeerSilent === true });
+      this.#electionPort.channels.closed(socket);
     } else if (owner === "learner") {
       this.#earlyLearners.closed(socket);
       this.learnerMaster?.handler(socket)?.closed(error ?? "the learner closed its connection");
@@ -508,6 +522,7 @@ export class EnsembleMember {
         return member.membership.newLeaderText;
       },
       membership: this.#reconfiguration.forRoles,
+      standing: this.standing,
       identity: this.identity,
       secret: this.secret,
       floor: this.#floor,
@@ -520,7 +535,7 @@ export class EnsembleMember {
       election: {
         look: (zxid: Zxid, currentEpoch: Epoch) => this.#look(zxid, currentEpoch),
         established: (epoch: Epoch) => this.election?.established(epoch),
-        awaitsHistory: () => this.election?.awaitsHistory() ?? false,
+        showsWitnesses: (own) => this.election?.showsWitnesses(own) ?? false,
       },
       notifications: this.#electionPort,
       elected: (leader) => this.#elected(leader),
@@ -574,7 +589,7 @@ export class EnsembleMember {
     // observer must follow, or that quorum might never be complete. Only with reconfigEnabled does
     // every observer keep a log, and return to its role afterwards.
     const countsOnSelf = config.reconfigEnabled && this.#electionPort.countsOnSelf(leader);
-    this.peer.send({ type: "ELECTED", leader, ...(countsOnSelf && { countsOnSelf }) });
+    this.#peer.elected(leader, { countsOnSelf });
   }
 
   /**

@@ -8,16 +8,18 @@
  * with its own `LeaderServices`.
  */
 
-import { NO_LINEAGE } from "../../../spec/ensemble/lineage.ts";
+import { decidedId } from "../../../spec/ensemble/identity.ts";
+import { isAlone, NO_LINEAGE } from "../../../spec/ensemble/lineage.ts";
+import { WORTH } from "../../../spec/ensemble/standing.ts";
+import type { PastVoters } from "../../../spec/ensemble/witnesses.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
-import type { PeerEffect } from "../../../spec/peer/setup.ts";
+import { lacksWitnesses, type PeerEffect } from "../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../spec/quorum.ts";
 import {
   type Epoch,
   formatZxid,
   type LearnerKind,
   makeZxid,
-  NO_EPOCH,
   NO_ZXID,
   type ServerId,
   ZERO_ZXID,
@@ -165,13 +167,41 @@ export class Peer implements ReconfigurablePeer {
     }
   }
 
-  /** Another server has shown that the ensemble has served with this one as a voter. */
-  ensembleFound(): void {
-    // Nearly every vote shows that, so the chart is told only while the server may be empty.
-    const { chart } = this;
-    if (chart.context.currentEpoch === 0 && chart.accepts("ENSEMBLE_FOUND")) {
-      chart.send({ type: "ENSEMBLE_FOUND" });
-    }
+  /** The election has ended; see ELECTED for `countsOnSelf`. */
+  elected(leader: ServerId, { countsOnSelf = false } = {}): void {
+    const { self, election } = this.services;
+    const standing = this.services.standing.current;
+    const leads = leader === self;
+
+    const isWitness = WORTH[standing].history === "witness";
+    const doubtsLeader = !leads && !isWitness && !election.showsWitnesses(standing);
+    this.chart.send({
+      type: "ELECTED",
+      leader,
+      standing,
+      pastVoters: leads ? this.#pastVoters : [],
+      ...(doubtsLeader && { doubtsLeader }),
+      ...(countsOnSelf && { countsOnSelf }),
+    });
+  }
+
+  get #pastVoters(): PastVoters[] {
+    const { membership, quorum, history, identity, standing, state } = this.services;
+    const { deciding } = membership;
+
+    // What a standalone server or a restore has written is no txn of any configuration.
+    const lastPeriod = history?.lineage.periods.at(-1);
+    const isWrittenAlone = lastPeriod !== undefined && isAlone(lastPeriod);
+    const hasTxns = this.hasUncommittedTxns || (state.lastProcessed > 0 && !isWrittenAlone);
+
+    // A decided id shows that the ensemble has served, even if this server has missed all its txns.
+    const hasServed = standing.current === "member" && decidedId(identity?.stored) !== null;
+
+    const configurations = deciding.length > 0 ? deciding : [{ quorum, isUsed: true }];
+    return configurations.map((past) => ({
+      ...past,
+      isUsed: past.isUsed && (hasTxns || hasServed),
+    }));
   }
 
   /** Called every half tick. */
@@ -183,21 +213,25 @@ export class Peer implements ReconfigurablePeer {
     } else {
       this.#serveReadOnlyIfDue();
     }
+  }
 
-    if (this.chart.matches("looking")) this.services.history?.stillLooking();
+  /** Whether this server has no leader, or is one that waits for witnesses. */
+  get #isLeaderless(): boolean {
+    const { chart } = this;
+    const mayWait = chart.matches("leading.discovery.awaitingFollowers");
+    return chart.matches("looking.voting") || (mayWait && lacksWitnesses(chart.context));
   }
 
   /** Lets read-only clients connect if there has been no leader for `readOnlyAfterMs`. */
   #serveReadOnlyIfDue(): void {
     const { chart, services } = this;
     const { readOnlyAfterMs } = services.limits;
-    if (readOnlyAfterMs === null || !chart.matches("looking.voting")) return;
+    if (readOnlyAfterMs === null || !this.#isLeaderless) return;
     if (services.nowMs() - this.#electionStartedMs < readOnlyAfterMs) return;
 
     // Clients must not read txns that a later leader may truncate, nor the empty tree of a server
     // that has lost the ensemble's history, or has not received it yet.
-    const hasHistory =
-      chart.context.currentEpoch !== NO_EPOCH && !services.election.awaitsHistory?.();
+    const hasHistory = WORTH[services.standing.current].history !== "none";
     const isTreeCommitted = services.state.lastProcessed <= this.#lastCommitted;
     if (hasHistory && isTreeCommitted) {
       chart.send({ type: "LEADER_MISSED" });
@@ -280,9 +314,6 @@ export class Peer implements ReconfigurablePeer {
         return this.#settle();
       case "election.start":
         return this.#startElection(effect.zxid, effect.currentEpoch);
-      case "vote.revoke":
-        services.history?.voteRevoked();
-        return services.storage.epochs.writeEpoch("currentEpoch", NO_EPOCH);
       case "readOnly.open":
         return this.#openReadOnly();
       case "readOnly.close":
@@ -384,6 +415,7 @@ export class Peer implements ReconfigurablePeer {
     // The configurations on the disk decide whose votes count, so they are taken before any vote.
     services.treeReplaced();
     services.membership.recovered(recovered.epochMetadata ?? null);
+    services.standing.recovered(recovered, services.identity?.stored ?? null);
 
     const refusal = services.history?.recovered(recovered) ?? null;
     if (refusal !== null) {
@@ -483,16 +515,18 @@ export class Peer implements ReconfigurablePeer {
    * epoch has them too.
    */
   #writeCurrentEpoch(epoch: Epoch): void {
-    const { identity, secret, history, membership, storage } = this.services;
+    const { identity, secret, history, standing, membership, storage } = this.services;
     const { leader } = this.roles;
 
     if (leader === null) {
       const { connection } = learnerOf(this.roles);
+      standing.send({ type: "ACCEPTED" });
       history?.accepted();
       identity?.store(connection.identity);
       secret?.store(connection.secret);
     } else {
       const { epochAcked } = this.chart.context;
+      standing.send({ type: "EPOCH_BEGUN" });
       identity?.propose(epoch, leader.identitiesOf(epochAcked));
       secret?.choose(leader.secretsOf(epochAcked));
     }
@@ -536,9 +570,10 @@ export class Peer implements ReconfigurablePeer {
 
   /** A quorum has stored this leader's epoch and history. */
   #openLeader(epoch: Epoch): void {
-    const { membership, identity, history, election } = this.services;
+    const { membership, identity, history, standing, election } = this.services;
     const leader = leaderOf(this.roles);
     this.#logServing("leading", { epoch });
+    standing.send({ type: "ACCEPTED" });
     history?.accepted();
 
     // That quorum has also decided the configuration and the id. Both are settled before the role
@@ -601,6 +636,7 @@ export class Peer implements ReconfigurablePeer {
           identity: this.services.identity?.stored ?? null,
           lineage: this.services.history?.lineageAsLearner ?? NO_LINEAGE,
           secret: this.services.secret?.stored ?? null,
+          standing: this.services.standing.current,
         });
         return;
       }
@@ -659,7 +695,7 @@ export class Peer implements ReconfigurablePeer {
     services.state.received(zxid);
     services.treeReplaced();
 
-    services.history?.accepted();
+    services.standing.send({ type: "TREE_REPLACED" });
     services.storage.snapshots.storeReceivedTree({ isOtherHistory });
   }
 

@@ -52,7 +52,7 @@ quorum of the old list. The pods are asked too, because the last change may not 
 {{- if and $volumes (not $keepsSize) (gt (mul 2 $emptyVoters) $servers) }}
   {{- fail (cat
     $name "has volumes with data, but" $emptyVoters "of" $servers "servers would get new ones."
-    "They would be a quorum, and could begin an empty tree. Keep the earlier number of servers."
+    "They would be a quorum, so the ensemble could wait for their data. Keep the earlier number of servers."
     "Or, to start without data, delete all PersistentVolumeClaims" (printf "data-%s-N." $name)
     $help) }}
 {{- end }}

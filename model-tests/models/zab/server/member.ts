@@ -14,6 +14,7 @@ import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/v
 import { assert } from "../../../../src/common/assert.ts";
 import { APACHE, OWN_VERSION } from "../../../../src/common/protocol/quorum/peer-version.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
+import type { RareFact } from "../../../../src/server/persistence/storage-facts.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LeaderServices } from "../../../../src/server/replication/leader/leader-services.ts";
 import type { LearnerHandler } from "../../../../src/server/replication/leader/learner-handler.ts";
@@ -21,6 +22,7 @@ import { Primary } from "../../../../src/server/replication/leader/primary.ts";
 import { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import { Peer } from "../../../../src/server/replication/peer.ts";
 import { CommittedLog } from "../../../../src/server/replication/replica/committed-log.ts";
+import { OwnStanding } from "../../../../src/server/replication/services/own-standing.ts";
 import type { ChartState } from "../../../model-checker/chart-machine.ts";
 import { autoCreates, type ZabBounds } from "../layout.ts";
 import { StoredCharts } from "./chart-slot.ts";
@@ -61,6 +63,7 @@ export class Member {
   readonly log: ModelLog;
   readonly tree: ModelState;
   readonly members: Members;
+  readonly standing: OwnStanding;
   readonly peer: Peer;
   readonly #bounds: ZabBounds;
   readonly #outputs: ServerOutput[] = [];
@@ -84,7 +87,7 @@ export class Member {
     const disk = new ModelDisk(state.disk, charts.recovery, { autoCreate: autoCreates(bounds) });
     this.log = new ModelLog(disk, state, {
       appended: (upTo) => this.peer.appended(upTo),
-      fact: (fact) => this.peer.fact(fact),
+      fact: (fact) => this.peer.fact(this.#withDeclaration(fact)),
       recovered: (found) => this.tree.recovered(found),
       broken: () =>
         this.#stop("I8", "the server finds a gap in its log, or epochs that contradict each other"),
@@ -100,6 +103,7 @@ export class Member {
       if (isChange(txn)) this.members.changed(txn);
     };
 
+    this.standing = new OwnStanding([], state.standing);
     this.peer = new Peer(this.#services());
     this.#resume(state);
   }
@@ -109,6 +113,7 @@ export class Member {
     return {
       self: this.self,
       peer: this.charts.slot("peer").stored,
+      standing: this.standing.current,
       disk: this.log.disk.state,
       ...this.tree.state,
       ...this.log.state,
@@ -169,11 +174,9 @@ export class Member {
     switch (event.type) {
       case "START":
         this.members.start();
-        chart.start();
-        if (this.#bounds.seemsNew) this.peer.ensembleFound();
-        return;
+        return chart.start();
       case "ELECTED":
-        return chart.send({ type: "ELECTED", leader: event.leader });
+        return this.peer.elected(event.leader);
       case "OUTVOTED":
         return this.peer.outvoted();
       case "CONNECTED":
@@ -226,6 +229,12 @@ export class Member {
       case "DAMAGE":
         assert(false, "What happens to a server from outside is no step of its own.");
     }
+  }
+
+  /** See `seemsNew` in the bounds. */
+  #withDeclaration(fact: RareFact): RareFact {
+    const isNew = fact.type === "RECOVERED" && fact.currentEpoch === 0;
+    return isNew && !this.#bounds.seemsNew ? { ...fact, declaration: "force-new-ensemble" } : fact;
   }
 
   /** The leader does not listen: all attempts fail, and the server looks for a leader again. */
@@ -283,6 +292,7 @@ export class Member {
       },
       standalone: false,
       servesObservers: false,
+      standing: this.standing,
       identity: null,
       secret: null,
       floor: null,
@@ -332,6 +342,8 @@ export class Member {
       election: {
         look: (zxid, currentEpoch) => this.out({ type: "looks", zxid, currentEpoch }),
         established: (epoch) => this.out({ type: "serves", epoch }),
+        // All leaders of the model check for witnesses themselves.
+        showsWitnesses: () => true,
       },
       charts: this.charts,
       counters: COUNTERS,

@@ -7,6 +7,7 @@
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { standingIn } from "../../../../src/common/protocol/quorum/standing.ts";
 import type { PacketLink } from "../../../../src/server/replication/links/packet-link.ts";
 import type { Slot } from "./outputs.ts";
 import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
@@ -49,7 +50,11 @@ export class LeaderLink extends ModelLink {
 
   send(type: number, zxid: Zxid, data: Buffer | null = null): void {
     if (type === PacketType.FOLLOWERINFO) {
-      this.#out({ type: "FOLLOWERINFO", acceptedEpoch: epochOf(zxid) });
+      this.#out({
+        type: "FOLLOWERINFO",
+        acceptedEpoch: epochOf(zxid),
+        standing: standingIn(String(data))!,
+      });
     } else if (type === PacketType.ACK) {
       this.#out({ type: "ACK", zxid });
     } else if (type === PacketType.ACKEPOCH) {

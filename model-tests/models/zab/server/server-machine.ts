@@ -9,7 +9,7 @@ import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler
 import { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
-import type { PeerContext } from "../../../../spec/peer/setup.ts";
+import { lacksWitnesses, type PeerContext } from "../../../../spec/peer/setup.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import { NO_ZXID, type ServerId, ZERO_ZXID } from "../../../../spec/vocabulary.ts";
@@ -119,6 +119,7 @@ const NOTHING: History = [];
 
 const BLANK: Omit<StartingServer, "self" | "disk"> = {
   peer: null,
+  standing: "empty",
   tree: NOTHING,
   window: NOTHING,
   emptyAt: ZERO_ZXID,
@@ -147,18 +148,24 @@ function renumbered(state: ServerState, from: ServerId): ServerState {
 /**
  * Removes data that no later step reads, and sorts sets, so that equivalent states compare as
  * equal:
- * - the servers that joined and acknowledged are only needed while waiting for a quorum of them;
+ * - the servers that joined and acknowledged are only needed while waiting for their quorum;
  * - how far a learner has acknowledged matters only beyond the committed txns;
  * - a learner's last zxid and epoch are only needed until its history is sent, and its acks before
  *   UPTODATE only until it is synchronized.
  */
 function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): ServerState {
   const context = state.peer.context as PeerContext;
+  const countsQuorums = path.startsWith("leading.") && path !== "leading.broadcast";
+  const needsJoined =
+    path === "leading.discovery.awaitingFollowers" ||
+    (path.startsWith("leading.discovery") && lacksWitnesses(context));
   const peer: ChartState = {
     ...state.peer,
     context: {
       ...context,
-      joined: path === "leading.discovery.awaitingFollowers" ? [...context.joined].sort() : [],
+      standings: countsQuorums ? context.standings : {},
+      pastVoters: countsQuorums ? context.pastVoters : [],
+      joined: needsJoined ? [...context.joined].sort() : [],
       epochAcked:
         path === "leading.discovery.awaitingEpochAcks" ? [...context.epochAcked].sort() : [],
       synced: path === "leading.synchronization" ? [...context.synced].sort() : [],

@@ -9,6 +9,7 @@ import type {
   learnerHandlerMachine,
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import type { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../../spec/peer/setup.ts";
@@ -58,6 +59,7 @@ export interface ServerState extends TreeState, LogState {
   readonly self: ServerId;
   /** The state of the peer chart. */
   readonly peer: ChartState;
+  readonly standing: Standing;
   readonly disk: DiskState;
   /** Txns that the last role has logged but not applied. */
   readonly uncommitted: History;

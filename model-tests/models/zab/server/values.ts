@@ -4,6 +4,7 @@
  * is the one byte of its value.
  */
 
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
@@ -13,6 +14,7 @@ import {
   PacketType,
   type QuorumPacket,
 } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
+import { standingLine } from "../../../../src/common/protocol/quorum/standing.ts";
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
 
 /** From a leader to a learner. SNAPSHOT is the stream that follows SNAP. */
@@ -27,7 +29,7 @@ export type DownPacket =
 
 /** From a learner to its leader. */
 export type UpPacket =
-  | { readonly type: "FOLLOWERINFO"; readonly acceptedEpoch: Epoch }
+  | { readonly type: "FOLLOWERINFO"; readonly acceptedEpoch: Epoch; readonly standing: Standing }
   | { readonly type: "ACKEPOCH"; readonly currentEpoch: number; readonly lastZxid: Zxid }
   | { readonly type: "ACK"; readonly zxid: Zxid };
 
@@ -64,13 +66,14 @@ const packet = (type: number, zxid: number, data: Buffer | null = null): QuorumP
   authinfo: null,
 });
 
-function introduction(serverid: ServerId): Buffer {
+function introduction(serverid: ServerId, standing: Standing): Buffer {
   const writer = new JuteWriter(32);
   LearnerInfo.write(writer, {
     serverid,
     protocolVersion: LEARNER_PROTOCOL_VERSION,
     configVersion: 0,
   });
+  writer.raw(Buffer.from(standingLine(standing)));
   return writer.take();
 }
 
@@ -78,7 +81,11 @@ function introduction(serverid: ServerId): Buffer {
 export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
   switch (sent.type) {
     case "FOLLOWERINFO":
-      return packet(PacketType.FOLLOWERINFO, makeZxid(sent.acceptedEpoch, 0), introduction(from));
+      return packet(
+        PacketType.FOLLOWERINFO,
+        makeZxid(sent.acceptedEpoch, 0),
+        introduction(from, sent.standing),
+      );
     case "ACKEPOCH": {
       const data = Buffer.alloc(4);
       data.writeInt32BE(sent.currentEpoch);

@@ -1,6 +1,7 @@
 /**
  * `zoetrope force-new-ensemble CONFIG`: lets a server go on with the voters in its zoo.cfg, without
- * a quorum of its earlier ones. It is what `--force-new-cluster` is to etcd.
+ * its earlier ones, and without those that have lost their data. It is what `--force-new-cluster`
+ * is to etcd.
  */
 import { formatZxid } from "../../../../spec/vocabulary.ts";
 import { forgetEarlierSettings } from "../../../host/config/membership-files.ts";
@@ -19,6 +20,10 @@ export const forceNewEnsembleCommandLine = commandLine(
   The server keeps its data, and continues with the voters that its zoo.cfg lists now, or as a
   standalone server.
 
+  The command also ends a wait for servers with data (EMPTY_SERVER). For that, run it on any one of
+  the waiting servers. They then continue from the newest data among them, which may be none. This
+  counts only for the server's next start.
+
   The earlier voters must never run again with their old configuration. Writes that only they have
   are lost. Sessions continue. Run the command for each remaining server, before you start any.`,
 ).argument("<config>", "the server's new zoo.cfg, or its dataDir if it has no dataLogDir");
@@ -31,15 +36,22 @@ export async function forceNewEnsemble(where: string): Promise<number> {
   const release = await lockStoppedServers([dirs], "force-new-ensemble");
   try {
     await using open = openDirectory(dirs);
-    const earlier = await keepingOwner(dirs, () => forgetVoters(open.directory));
-    forgetEarlierSettings(dirs.snap);
-    const last = formatZxid(await open.directory.lastZxid());
-
     const configured = votersOfConfig(where) ?? [];
+    const hasOtherVoters = configured.length > 1;
+    const earlier = await keepingOwner(dirs, () =>
+      forgetVoters(open.directory, { hasOtherVoters }),
+    );
+    forgetEarlierSettings(dirs.snap);
+
     const forgotten = earlier.every((id) => configured.includes(id))
       ? "This server now needs only the voters in its configuration, and trusts empty ones."
       : `This server no longer waits for a quorum of the servers ${earlier.join(", ")}.`;
-    stdout.print(`${forgotten} Its history ends at ${last}. ${nextStep(where)}\n`);
+    const lastZxid = await open.directory.lastZxid();
+    const history =
+      lastZxid > 0
+        ? `Its history ends at ${formatZxid(lastZxid)}.`
+        : "It is empty, and so will its ensemble be, unless a server with data is running.";
+    stdout.print(`${forgotten} ${history} ${nextStep(where)}\n`);
     return 0;
   } finally {
     release();

@@ -11,7 +11,7 @@ import type { Notification } from "./notification.ts";
 export type PeerVersion = number;
 
 export const APACHE: PeerVersion = 0;
-const FIRST_VERSION: PeerVersion = 1;
+export const FIRST_VERSION: PeerVersion = 1;
 export const OWN_VERSION: PeerVersion = 2;
 
 /** A comment line for the data of FOLLOWERINFO, OBSERVERINFO and LEADERINFO. */

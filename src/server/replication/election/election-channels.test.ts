@@ -210,21 +210,3 @@ test("a channel that leaves a vote unanswered for a second is replaced, and thos
   it.connected(102);
   expect(done.slice(4)).toEqual(["connect s1", "destroy 100", "up 1"]);
 });
-
-test.for([
-  { hasConnected: false, isPeerSilent: false },
-  { hasConnected: false, isPeerSilent: true },
-  { hasConnected: true, isPeerSilent: false },
-  { hasConnected: true, isPeerSilent: true },
-])("a closed connection shows that its peer is down, unless it is silent: %o", (ending) => {
-  const { it, done } = channels(2);
-  it.connect(1 as ServerId);
-  if (ending.hasConnected) it.connected(100);
-  it.closed(100, ending);
-  expect(done.includes("down 1")).toBe(!ending.isPeerSilent);
-
-  // It is tried again, and a refusal counts.
-  it.connect(1 as ServerId);
-  it.closed(101);
-  expect(done.slice(-2)).toEqual(["connect s1", "down 1"]);
-});

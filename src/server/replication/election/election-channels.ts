@@ -125,15 +125,6 @@ interface IncomingConnection {
 
 type Connection = OutgoingConnection | IncomingConnection;
 
-/** How a connection has ended. */
-interface Ending {
-  /**
-   * The peer accepted it, but did not answer TLS or the login. Such a peer is not reported as down:
-   * it may be frozen, and empty servers must wait for its vote.
-   */
-  readonly isPeerSilent: boolean;
-}
-
 /**
  * Maximum number of messages per second from a peer; an election takes a few dozen. Each message is
  * answered, so a peer that sends without reading could otherwise fill this server's memory.
@@ -475,7 +466,7 @@ export class ElectionChannels {
   }
 
   /** A connection has ended, or could not be opened. */
-  closed(socket: number, ending: Ending = { isPeerSilent: false }): void {
+  closed(socket: number): void {
     const connection = this.#sockets.get(socket);
     if (connection === undefined) return;
 
@@ -483,11 +474,11 @@ export class ElectionChannels {
     const { peer } = connection;
     if (peer === null) return;
 
-    if (this.#connecting.get(peer) === socket) this.#connectFailed(peer, connection, ending);
-    if (this.#channels.get(peer) === socket) this.#channelEnded(peer, ending);
+    if (this.#connecting.get(peer) === socket) this.#connectFailed(peer, connection);
+    if (this.#channels.get(peer) === socket) this.#channelEnded(peer);
   }
 
-  #connectFailed(peer: ServerId, connection: Connection, { isPeerSilent }: Ending): void {
+  #connectFailed(peer: ServerId, connection: Connection): void {
     this.#connecting.delete(peer);
     this.#options.failed(peer);
     if (this.#channels.has(peer)) return;
@@ -495,14 +486,14 @@ export class ElectionChannels {
     // The peer counts as down only when none of its addresses is left.
     if (connection.kind === "outgoing" && connection.untried > 0) {
       this.#dial(peer, connection.untried - 1);
-    } else if (!isPeerSilent) {
+    } else {
       this.#options.down(peer);
     }
   }
 
-  #channelEnded(peer: ServerId, { isPeerSilent }: Ending): void {
+  #channelEnded(peer: ServerId): void {
     this.#channels.delete(peer);
-    if (!isPeerSilent) this.#options.down(peer);
+    this.#options.down(peer);
 
     // If only the network failed, the last notification may be lost. A new channel sends it again.
     if (this.#self > peer) this.#reopen(peer);

@@ -7,7 +7,6 @@
  * The channels also carry heartbeats, one per "beat" (400 ms by default). A `FailureDetector` for
  * each peer watches them, so that a peer with an open but silent channel counts as unreachable.
  */
-import { mayHaveReliedOn } from "../../../../spec/ensemble/identity.ts";
 import { BEATS_OF_SILENCE } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { PeerState, ServerId, Vote } from "../../../../spec/vocabulary.ts";
 import type { Environment, Logger } from "../../../common/io/environment.ts";
@@ -64,9 +63,6 @@ export interface ElectionPortOptions {
    * transfer of the leadership delays the vote of its successor in this way.
    */
   voted(from: ServerId, deliver: DeliverVote): void;
-
-  /** Called, before its vote is counted, if a peer's ensemble may have relied on this server. */
-  ensembleFound(): void;
 
   /** The interval of heartbeats in ms. */
   readonly beatMs: number;
@@ -287,7 +283,6 @@ export class ElectionPort implements RoleNotifications {
     );
 
     if (this.#options.membership.knows(from)) this.#versions.set(from, versionOfVote(notification));
-    this.#reportEnsemble(from, notification);
 
     // A server that is still loading its data has not read the id of its ensemble. So it cannot
     // tell yet whether a sender that names an ensemble belongs to another one.
@@ -314,20 +309,6 @@ export class ElectionPort implements RoleNotifications {
       role.receiveVote(from, { ...vote, electionEpoch }, state, quorum);
     });
     return null;
-  }
-
-  /** An empty server learns from votes whether others have data, and if it has lost its own. */
-  #reportEnsemble(from: ServerId, { vote, sender, pastVoters }: Notification): void {
-    const { config, membership, ensembleFound } = this.#options;
-    if (!membership.has(from)) return;
-
-    const past = {
-      id: sender?.ensemble ?? null,
-      vote,
-      voters: pastVoters ?? membership.quorum.voters,
-    };
-    this.#options.role().heard(from, vote);
-    if (mayHaveReliedOn(config.serverId, past)) ensembleFound();
   }
 
   /** A peer that takes part in heartbeats has sent one, or (null) a notification. */

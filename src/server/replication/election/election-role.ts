@@ -4,16 +4,12 @@
  * start to the end of the process, because a server that has a leader still answers servers that
  * are looking for one. Production and the model checker use this same class.
  */
-import {
-  hasLostHistory,
-  isEmptyCandidate,
-  mayElect,
-  showsHistory,
-} from "../../../../spec/election/counting.ts";
+import { hasLostHistory, showsWitnesses } from "../../../../spec/election/counting.ts";
 import {
   type ElectionEffect,
   electionMachine,
 } from "../../../../spec/election/election.machine.ts";
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import { isVoter, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { Epoch, PeerState, ServerId, Vote, Zxid } from "../../../../spec/vocabulary.ts";
 import { unreachable } from "../../../common/assert.ts";
@@ -62,27 +58,8 @@ export class ElectionRole implements RoleElection {
     return { state: this.#settledState(vote), vote };
   }
 
-  /** A member has sent this vote, which may or may not count. */
-  heard(from: ServerId, vote: Vote): void {
-    const { chart } = this;
-    const { initialVote, hasSeenHistory, heardFrom } = chart.context;
-    const mayBeEmpty = chart.matches("idle") || isEmptyCandidate(initialVote);
-    const isNews = !hasSeenHistory && (showsHistory(vote) || !heardFrom.includes(from));
-
-    if (mayBeEmpty && isNews) {
-      chart.send({ type: "MEMBER_HEARD", from, showsHistory: showsHistory(vote) });
-    }
-  }
-
-  /** Whether this server looks for a leader, and may not elect this candidate. */
-  refuses(vote: Vote): boolean {
-    return this.chart.matches("looking") && !mayElect(this.chart.context, vote);
-  }
-
-  /** Whether this server is empty, and waits for another one that has, or may have, a history. */
-  awaitsHistory(): boolean {
-    const { initialVote } = this.chart.context;
-    return isEmptyCandidate(initialVote) && this.refuses(initialVote);
+  showsWitnesses(own: Standing): boolean {
+    return showsWitnesses(this.chart.context, own);
   }
 
   /**
@@ -124,8 +101,9 @@ export class ElectionRole implements RoleElection {
         return;
 
       case "notification.answer": {
-        const state = effect.settled ? this.#settledState(effect.vote) : "LOOKING";
-        notifications.send(effect.to, state, effect.vote);
+        const { to, vote, settled, observes } = effect;
+        const state = settled ? this.#settledState(vote) : "LOOKING";
+        notifications.send(to, observes ? "OBSERVING" : state, vote);
         return;
       }
 

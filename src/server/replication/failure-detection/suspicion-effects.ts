@@ -172,9 +172,6 @@ export class SuspicionEffects {
   #appoint(vote: Vote): void {
     const { peer, election, counters, logger } = this.#options;
 
-    // The log must not announce what the election chart would refuse.
-    if (election?.refuses(vote)) return;
-
     counters.leaderAppointments++;
     const data = { leader: vote.leader };
     logger({

@@ -344,6 +344,8 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
       from: handler.sid,
       voter: this.#isVoter(handler),
       acceptedEpoch,
+      // A server stores a leader's history only after it has accepted that leader's epoch.
+      standing: handler.standing ?? (acceptedEpoch > 0 ? "member" : "empty"),
     });
   }
 

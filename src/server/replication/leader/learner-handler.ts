@@ -19,6 +19,7 @@ import {
 } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import { type Lineage, NO_LINEAGE } from "../../../../spec/ensemble/lineage.ts";
 import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import {
   type Epoch,
   epochOf,
@@ -53,6 +54,7 @@ import {
   type Revalidation,
 } from "../../../common/protocol/quorum/session-packets.ts";
 import { secretIn, secretLine } from "../../../common/protocol/quorum/session-secret.ts";
+import { standingIn } from "../../../common/protocol/quorum/standing.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import { implausibleHistory } from "../links/plausibility-checks.ts";
@@ -156,6 +158,9 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** The end of the learner's lineage. */
   lineage: Lineage = NO_LINEAGE;
+
+  /** What the learner's history is worth; null if it does not say. */
+  standing: Standing | null = null;
 
   /**
    * The last zxid that this learner has acknowledged on this connection, in any state: an Apache
@@ -384,6 +389,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
     // A second introduction must not change what the first one has said.
     if (this.version === APACHE) this.#readAdditions(data.subarray(LEARNER_INFO_BYTES));
+    this.standing ??= standingIn(data.toString("latin1", LEARNER_INFO_BYTES));
 
     // A server of another ensemble must neither count for a quorum nor have its history replaced.
     if (identity?.refuses(sid, this.from, decidedId(this.identity))) {

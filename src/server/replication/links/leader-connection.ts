@@ -12,6 +12,7 @@ import type { Sender } from "../../../../spec/ensemble/histories.ts";
 import type { Identity } from "../../../../spec/ensemble/identity.ts";
 import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
 import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import type { PeerEvent } from "../../../../spec/peer/setup.ts";
 import {
   type Epoch,
@@ -28,6 +29,7 @@ import { decodeSender, lineageLine } from "../../../common/protocol/lineage-text
 import { identityIn, identityLine } from "../../../common/protocol/quorum/identity.ts";
 import {
   APACHE,
+  FIRST_VERSION,
   type PeerVersion,
   VERSION_LINE,
   versionOfPacket,
@@ -48,6 +50,7 @@ import {
   secretLine,
   withoutSecret,
 } from "../../../common/protocol/quorum/session-secret.ts";
+import { standingLine } from "../../../common/protocol/quorum/standing.ts";
 import { LearnerInfo } from "../../../common/protocol/records.ts";
 import type { PacketLink } from "./packet-link.ts";
 
@@ -118,6 +121,7 @@ export interface StoredFacts {
   readonly lineage: Lineage;
 
   readonly secret: SessionSecret | null;
+  readonly standing: Standing;
 }
 
 export class LeaderConnection {
@@ -260,10 +264,15 @@ export class LeaderConnection {
       configVersion,
     });
     if (stored !== undefined) {
-      const { identity, lineage, secret } = stored;
+      const { identity, lineage, secret, standing } = stored;
       const end = { ...lineage, periods: lineage.periods.slice(-1) };
-      const lines = VERSION_LINE + lineageLine(end) + secretLine(secret) + identityLine(identity);
-      writer.raw(Buffer.from(lines));
+      const lines = [
+        standingLine(standing),
+        lineageLine(end),
+        secretLine(secret),
+        identityLine(identity),
+      ];
+      writer.raw(Buffer.from(VERSION_LINE + lines.join("")));
     }
 
     this.link.send(PacketType[packet], makeZxid(acceptedEpoch, 0), writer.take());
@@ -318,7 +327,11 @@ export class LeaderConnection {
       case PacketType.LEADERINFO:
         this.#learnVersion(data);
         this.#nextEpochsZxid = Math.min(this.#nextEpochsZxid, (epochOf(zxid) + 1) * 2 ** 32);
-        this.#options.event({ type: "LEADERINFO", epoch: epochOf(zxid) });
+        this.#options.event({
+          type: "LEADERINFO",
+          epoch: epochOf(zxid),
+          checksWitnesses: this.version > FIRST_VERSION,
+        });
         return;
 
       case PacketType.DIFF:

@@ -9,6 +9,7 @@
  * `LiveReconfiguration` makes the changes. Others read this object whenever they need it, or are
  * told of each new quorum rule, because the members can change while the server runs.
  */
+import type { PastVoters } from "../../../../spec/ensemble/witnesses.ts";
 import { isVoter, type QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import {
@@ -141,6 +142,29 @@ export class EnsembleMembership {
   get pastVoters(): readonly ServerId[] {
     const configurations = [...this.#joint.configurations, ...(this.#quorum.also ?? [])];
     return [...new Set(configurations.flatMap(({ voters }) => voters))];
+  }
+
+  /**
+   * The configurations that may have acknowledged writes. One that only an edit of zoo.cfg has made
+   * is not among them before an epoch has stored it.
+   */
+  get deciding(): readonly PastVoters[] {
+    const [last, ...earlier] = this.#joint.configurations;
+    const isFromReconfig = counterOf(this.#current.version as Zxid) > 0 && !this.#needsVersion;
+    const isOwnUsed = last === undefined || isFromReconfig;
+
+    const used = [...earlier, ...(isOwnUsed ? [this.#ownQuorum] : []), ...this.#pending];
+    const deciding = used.map((quorum) => ({ quorum, isUsed: true }));
+    if (last === undefined) return deciding;
+
+    // The earlier configurations are forgotten as soon as the last one is established.
+    return [{ quorum: last, isUsed: earlier.length === 0 }, ...deciding];
+  }
+
+  /** The configuration of the reconfig that is under way, if there is one. */
+  get #pending(): QuorumConfig[] {
+    const next = this.#next();
+    return next === null ? [] : [next];
   }
 
   /** Whether the server is in this configuration, or votes in another one that still decides. */
@@ -301,8 +325,7 @@ export class EnsembleMembership {
 
   /** Computes the quorum rule again, and calls `changed` if it differs from the last one. */
   update(): void {
-    const next = this.#next();
-    const also = [...this.#joint.otherThan(this.#ownQuorum), ...(next === null ? [] : [next])];
+    const also = [...this.#joint.otherThan(this.#ownQuorum), ...this.#pending];
     const quorum = also.length === 0 ? this.#ownQuorum : { ...this.#ownQuorum, also };
     if (JSON.stringify(quorum) === JSON.stringify(this.#quorum)) return;
 

@@ -300,6 +300,10 @@ export class LiveReconfiguration {
       get version() {
         return membership.current.version;
       },
+
+      get deciding() {
+        return membership.deciding;
+      },
     };
   }
 

@@ -10,18 +10,15 @@ import {
   type Comparison,
   compareHistories,
   isOnlyRestored,
-  mayVoteFor,
-  type Origin,
   type Sender,
 } from "../../../../spec/ensemble/histories.ts";
-import { decidedId } from "../../../../spec/ensemble/identity.ts";
 import { type Lineage, lastUpTo, periodsAfter } from "../../../../spec/ensemble/lineage.ts";
+import { mayVoteFor } from "../../../../spec/ensemble/standing.ts";
 import {
   counterOf,
   type Epoch,
   epochOf,
   formatZxid,
-  NO_EPOCH,
   type ServerId,
   type Vote,
   type Zxid,
@@ -29,9 +26,7 @@ import {
 import type { Environment, Logger } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
 import {
-  ADVICE_FOR_EMPTY_SERVER,
   commandFor,
-  EMPTY_SERVER,
   explainFailure,
   explainForgottenTxns,
   explainLoss,
@@ -39,16 +34,18 @@ import {
   lastCopyAdvice,
   refusalToRunStandalone,
 } from "../../config/operator-advice.ts";
-import { originIn, REPAIR_METADATA, votersIn } from "../../persistence/epoch-metadata.ts";
+import { originIn } from "../../persistence/epoch-metadata.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
 import type { Replica } from "../replica/replica.ts";
+import type { OwnStanding } from "./own-standing.ts";
 import type { RoleHistory } from "./role-services.ts";
 
 export interface OwnHistoryOptions {
   readonly config: ServerConfig;
   readonly storage: Pick<Storage, "log" | "epochs">;
   readonly replica: Pick<Replica, "database">;
+  readonly standing: Pick<OwnStanding, "current">;
   readonly environment: Pick<Environment, "monotonicMs">;
   readonly logger: Logger;
 }
@@ -56,20 +53,8 @@ export interface OwnHistoryOptions {
 /** After this many leaders of too early an epoch, a learner pauses between its attempts to join. */
 const MAX_QUICK_ATTEMPTS = 10;
 
-/** An empty server that has no leader after this time is waiting for a server that is missing. */
-const USUAL_ELECTION_MS = 2000;
-
 export class OwnHistory implements RoleHistory {
   readonly #options: OwnHistoryOptions;
-
-  #origin: Origin = "ensemble";
-  #isFirstRecovery = true;
-
-  /** Whether the files are those of an ensemble of one, and no larger one has accepted them. */
-  #wasOnlyVoter = false;
-
-  /** Whether a leader or a quorum of this ensemble has accepted the history. */
-  #isAccepted = false;
 
   #hasReportedLaterVote = false;
 
@@ -85,9 +70,6 @@ export class OwnHistory implements RoleHistory {
   /** The latest such epoch, and when it will be reported, in monotonic ms. */
   #outdated: { readonly epoch: Epoch; reportAtMs: number } | null = null;
 
-  /** When an empty server reports that it has found no leader, in monotonic ms. */
-  #reportEmptyAtMs: number | null = null;
-
   constructor(options: OwnHistoryOptions) {
     this.#options = options;
   }
@@ -97,22 +79,28 @@ export class OwnHistory implements RoleHistory {
   }
 
   get lineageAsLearner(): Lineage {
-    return this.#wasOnlyVoter ? asWrittenAlone(this.lineage) : this.lineage;
+    const wasOnlyVoter = this.#options.standing.current === "onlyVoter";
+    return wasOnlyVoter ? asWrittenAlone(this.lineage) : this.lineage;
+  }
+
+  get #isOnlyRestored(): boolean {
+    const isRestored = this.#options.standing.current === "restored";
+    return isRestored && isOnlyRestored("restored", this.lineage);
   }
 
   recovered(fact: RecoveredFact): string | null {
-    const { epochMetadata, lastZxid, hadCommitted } = fact;
-    const { config, storage, logger } = this.#options;
+    const { epochMetadata, lastZxid, hadCommitted, declaration, truncatedTo } = fact;
+    const { config, storage, standing, logger } = this.#options;
     const metadata = epochMetadata ?? null;
     this.#hadCommitted = hadCommitted ?? this.#hadCommitted;
 
     if (!config.standalone) {
-      this.#origin = lastZxid > 0 ? originIn(metadata) : "ensemble";
-      if (this.#isFirstRecovery && isOnlyRestored(this.#origin, this.lineage)) {
+      if (truncatedTo === null && this.#isOnlyRestored) {
         logger({ level: "info", message: restoredNotice(lastZxid, config) });
       }
-      if (this.#isFirstRecovery) this.#readStanding(fact);
-      this.#isFirstRecovery = false;
+      if (declaration === "initialize" && standing.current === "member") {
+        logger({ level: "warn", message: NEEDLESS_INITIALIZE, data: { code: "NOT_NEW" } });
+      }
       return null;
     }
 
@@ -131,41 +119,7 @@ export class OwnHistory implements RoleHistory {
     return null;
   }
 
-  /** This is done only at the start, because an attempt to lead rewrites the files that tell. */
-  #readStanding({ epochMetadata, currentEpoch, damaged }: RecoveredFact): void {
-    const { config, storage } = this.#options;
-    this.#wasOnlyVoter = joinsOtherVoters(epochMetadata ?? null, config);
-
-    // A server that has led without a quorum has an epoch, but only a proposal for the id.
-    const { identity } = storage.epochs;
-    const isIdPending = identity !== null && decidedId(identity) === null;
-    const hasBeenMember = this.#origin === "ensemble" && currentEpoch > 0;
-    this.#isAccepted = hasBeenMember && !isIdPending && !this.#wasOnlyVoter;
-
-    const isRepairing = damaged === true || epochMetadata === REPAIR_METADATA;
-    if (currentEpoch === NO_EPOCH && !isRepairing && config.autoCreate) this.voteRevoked();
-  }
-
-  voteRevoked(): void {
-    const { environment, logger } = this.#options;
-    this.#reportEmptyAtMs = environment.monotonicMs() + USUAL_ELECTION_MS;
-    logger({ level: "info", message: EMPTY_SERVER });
-  }
-
-  stillLooking(): void {
-    const { environment, logger } = this.#options;
-    if (this.#reportEmptyAtMs === null || environment.monotonicMs() < this.#reportEmptyAtMs) return;
-    this.#reportEmptyAtMs = null;
-
-    const message = `${EMPTY_SERVER} ${ADVICE_FOR_EMPTY_SERVER}`;
-    logger({ level: "error", message, data: { code: "EMPTY_SERVER" } });
-  }
-
   accepted(): void {
-    this.#reportEmptyAtMs = null;
-    this.#origin = "ensemble";
-    this.#wasOnlyVoter = false;
-    this.#isAccepted = true;
     this.#avoided.clear();
     this.#outdatedLeaders = 0;
     this.#outdated = null;
@@ -174,9 +128,10 @@ export class OwnHistory implements RoleHistory {
   // --- as a learner
 
   compareWith(sender: Sender, epoch: Epoch): Comparison {
-    const { log } = this.#options.storage;
+    const { storage, standing } = this.#options;
+    const { log } = storage;
     const mark = log.lacksMark ? null : log.committed;
-    const isAccepted = this.#isAccepted;
+    const isAccepted = standing.current === "member";
     return compareHistories(this.lineageAsLearner, mark, sender, epoch, { isAccepted });
   }
 
@@ -249,7 +204,7 @@ export class OwnHistory implements RoleHistory {
     if (nowMs < this.#outdated.reportAtMs) return;
     this.#outdated.reportAtMs = Number.POSITIVE_INFINITY;
 
-    if (isOnlyRestored(this.#origin, this.lineage)) {
+    if (this.#isOnlyRestored) {
       const message =
         "This server has been restored, and cannot join the other servers, which have a leader " +
         "with their earlier data. To take that data, stop this server and run: " +
@@ -286,29 +241,23 @@ export class OwnHistory implements RoleHistory {
       return true;
     }
 
-    const { lastProcessedZxid } = this.#options.replica.database;
-    if (!isLooking || mayVoteFor(this.#origin, lastProcessedZxid, vote)) return false;
+    const { replica, standing, logger } = this.#options;
+    const { lastProcessedZxid } = replica.database;
+    if (!isLooking || mayVoteFor(standing.current, lastProcessedZxid, vote)) return false;
 
     if (vote.zxid > lastProcessedZxid && !this.#hasReportedLaterVote) {
       this.#hasReportedLaterVote = true;
       const data = { code: "RESTORE_OVERTAKEN", candidate: vote.leader };
-      this.#options.logger({ level: "warn", message: overtakenNotice(vote), data });
+      logger({ level: "warn", message: overtakenNotice(vote), data });
     }
     return true;
   }
 }
 
-/** Whether the files were written with a single voter, and the configuration has other ones. */
-function joinsOtherVoters(epochMetadata: string | null, config: ServerConfig): boolean {
-  const [voter, ...more] = votersIn(epochMetadata);
-  if (voter === undefined || more.length > 0) return false;
-
-  // A former observer of that voter has not led any epoch itself.
-  const others = config.servers.filter(
-    ({ id, kind }) => kind === "participant" && id !== config.serverId,
-  );
-  return others.length > 0 && others.every(({ id }) => id !== voter);
-}
+const NEEDLESS_INITIALIZE =
+  "The file `initialize` was removed, because this server is not new. If a script creates it at " +
+  "every start, change that script: after the loss of their disks, such servers would start an " +
+  "empty ensemble.";
 
 function overtakenNotice({ leader, zxid }: Pick<Vote, "leader" | "zxid">): string {
   return (

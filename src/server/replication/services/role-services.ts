@@ -9,6 +9,8 @@ import type { Comparison, Sender } from "../../../../spec/ensemble/histories.ts"
 import type { Identity, Promises } from "../../../../spec/ensemble/identity.ts";
 import type { Lineage } from "../../../../spec/ensemble/lineage.ts";
 import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
+import type { Standing } from "../../../../spec/ensemble/standing.ts";
+import type { PastVoters } from "../../../../spec/ensemble/witnesses.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import type {
   Epoch,
@@ -32,6 +34,7 @@ import type { ExpiryFloor } from "../../sessions/floor.ts";
 import type { Upstream } from "../../sessions/upstream.ts";
 import type { PacketLink } from "../links/packet-link.ts";
 import type { RoleState } from "../replica/replica.ts";
+import type { OwnStanding } from "./own-standing.ts";
 
 export interface RoleServices {
   readonly self: ServerId;
@@ -55,6 +58,7 @@ export interface RoleServices {
   readonly configText: string;
 
   readonly membership: RoleMembership;
+  readonly standing: OwnStanding;
 
   /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
   readonly identity: RoleIdentity | null;
@@ -108,6 +112,9 @@ export interface RoleMembership {
    */
   readonly version: number;
 
+  /** The configurations that may have acknowledged writes; none if they never change. */
+  readonly deciding: readonly PastVoters[];
+
   /** The disk has been read. */
   recovered(epochMetadata: string | null): void;
 
@@ -126,6 +133,7 @@ export interface RoleMembership {
 /** For ensembles whose configuration never changes and is the same on all servers. */
 export const FIXED_MEMBERSHIP: RoleMembership = {
   version: 0,
+  deciding: [],
   recovered: () => {},
   epochMetadataFor: () => null,
   follows: () => {},
@@ -196,12 +204,6 @@ export interface RoleHistory {
    * @returns why this server must not continue with this directory, or null
    */
   recovered(fact: RecoveredFact): string | null;
-
-  /** Tells the operator that this empty server has no vote. */
-  voteRevoked(): void;
-
-  /** Called every half tick of an election. A server without a vote then names the way out. */
-  stillLooking(): void;
 
   /** This server has taken a leader's history, or a quorum has stored this server's. */
   accepted(): void;
@@ -308,8 +310,8 @@ export interface RoleElection {
   /** The server serves in this epoch. */
   established(epoch: Epoch): void;
 
-  /** Whether this server is empty, and waits for another one that has, or may have, a history. */
-  awaitsHistory?(): boolean;
+  /** Whether the votes alone show that the elected leader has enough witnesses. */
+  showsWitnesses(own: Standing): boolean;
 }
 
 /** What `ElectionRole` needs. Models in which an oracle chooses the leader do not provide it. */
