@@ -292,7 +292,7 @@ export class LearnerHandlerHarness extends RecordingHarness {
     if (this.#raw) return [];
     const zxid = effect["packet"] === "UPTODATE" ? -1 : makeZxid(effect["epoch"] as number, 0);
     const data = {
-      LEADERINFO: "00010000",
+      LEADERINFO: `00010000${Buffer.from("\n#version=2").toString("hex")}`,
       NEWLEADER: Buffer.from(CONFIG).toString("hex"),
       UPTODATE: "01",
     };
