@@ -95,7 +95,9 @@ export class LearnerAdmission {
 
     // They are closed first, so that their acks are forgotten before the new connection counts.
     for (const other of older) other.closed("the same server has opened a newer connection");
-    handler.admit(introduction);
+
+    // A leader that waits for witnesses steps down when a follower leaves, and closes all links.
+    if (!handler.chart.done) handler.admit(introduction);
   }
 
   #isAlive({ link, streaming }: LearnerHandler, pingedMs: number): boolean {
