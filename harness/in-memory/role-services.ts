@@ -5,10 +5,11 @@
  */
 
 import { type PeerStateName, peerStates } from "../../spec/peer/peer.machine.ts";
-import type { ServerId } from "../../spec/vocabulary.ts";
+import { NO_ZXID, type ServerId } from "../../spec/vocabulary.ts";
 import { ChartRunners } from "../../src/common/charts/chart-runners.ts";
 import type { LogMessage } from "../../src/common/io/environment.ts";
 import { Timers } from "../../src/common/io/timers.ts";
+import { OWN_VERSION } from "../../src/common/protocol/quorum/peer-version.ts";
 import { ServerCounters } from "../../src/common/telemetry/counters.ts";
 import { TimeSlice, TXN_SLICE_MS } from "../../src/common/time-slice.ts";
 import type { LeaderServices } from "../../src/server/replication/leader/leader-services.ts";
@@ -19,6 +20,7 @@ import { OwnStanding } from "../../src/server/replication/services/own-standing.
 import type { PeerChart } from "../../src/server/replication/services/peer-chart.ts";
 import { FIXED_MEMBERSHIP } from "../../src/server/replication/services/role-services.ts";
 import { Database } from "../../src/server/tree/database.ts";
+import { type OwnServicesOptions, ownServices } from "./own-services.ts";
 
 const nothing = (): void => {};
 
@@ -38,6 +40,16 @@ export class TestRoleServices {
       this.logMessages.push(logMessage);
     };
 
+    const epochs: OwnServicesOptions["storage"]["epochs"] = {
+      identity: null,
+      isIdentityDurable: true,
+      secret: null,
+      storedCurrentEpoch: null,
+      writeIdentity: (identity) => void Object.assign(epochs, { identity }),
+      writeSecret: (secret) => void Object.assign(epochs, { secret }),
+      writeEpochMetadata: nothing,
+    };
+
     const defaults = {
       self: 1 as ServerId,
       kind: "participant",
@@ -47,10 +59,6 @@ export class TestRoleServices {
       configText: "",
       membership: FIXED_MEMBERSHIP,
       standing: new OwnStanding([], "member"),
-      identity: null,
-      secret: null,
-      floor: null,
-      history: null,
       limits: {
         tickTimeMs: 2000,
         initLimitMs: 20_000,
@@ -90,7 +98,16 @@ export class TestRoleServices {
       nowMs: () => this.nowMs,
     };
 
-    this.services = { ...defaults, ...parts } as unknown as LeaderServices;
+    const services = { ...defaults, ...parts } as unknown as LeaderServices;
+    const own = ownServices({
+      ...services,
+      membership: services,
+      storage: { log: { committed: NO_ZXID, lacksMark: false, lastAppended: NO_ZXID }, epochs },
+      database: this.database,
+      peersVersion: OWN_VERSION,
+      random: () => 0,
+    });
+    this.services = { ...own, ...services };
   }
 
   /** A link to another server, as if it had just been opened. */

@@ -335,14 +335,22 @@ export const ZAB_STEP_INVARIANTS: readonly ZabStepInvariant[] = [
   {
     id: "I4",
     name: "CommittedStaysLogged",
-    sentence: "A committed txn disappears from a server's disk without a TRUNC.",
-    happens: ({ durable, syncStep: bringing }, after, { committed }) => {
+    sentence: "A committed txn disappears from a server's disk, unless it was still outstanding.",
+    happens: ({ durable, logged, syncStep: bringing, epoch }, after, { committed }) => {
       // A leader may decide to truncate a txn that it commits a moment later. It then sends the txn
       // again and relies on no earlier ack.
       if (durable === null || bringing === "truncation") return false;
 
+      // It sends a SNAP instead of that TRUNC if its tree has no txn of its own epoch yet.
+      const wasOutstanding = ([zxid]: Txn): boolean =>
+        bringing === "snapshot" &&
+        epochOf(zxid) === epoch &&
+        epochOf(lastZxid(logged ?? NOTHING)) < epoch;
+
       const durableAfter = after.durable ?? NOTHING;
-      return committed.some((txn) => contains(durable, txn) && !contains(durableAfter, txn));
+      return committed.some(
+        (txn) => contains(durable, txn) && !contains(durableAfter, txn) && !wasOutstanding(txn),
+      );
     },
   },
   {

@@ -168,7 +168,7 @@ export type PeerEvent =
   /** Apache's leader does not check for witnesses, nor does one of an earlier version. */
   | { readonly type: "LEADERINFO"; readonly epoch: Epoch; readonly checksWitnesses: boolean }
   | { readonly type: "DIFF"; readonly zxid: Zxid }
-  /** The searches of Zab leave out the `comparison`, because they have no operator. */
+  /** The learner's role adds the `comparison` to what its connection reports. */
   | { readonly type: "TRUNC"; readonly zxid: Zxid; readonly comparison?: Comparison }
   | { readonly type: "SNAP"; readonly zxid: Zxid; readonly comparison?: Comparison }
   | { readonly type: "NEWLEADER"; readonly epoch: Epoch }

@@ -17,6 +17,6 @@ test("servers that are in the same configurations can change their names, which 
 
   expect(verdictOf(whole!)).toBe("holds");
   expect(verdictOf(reduced!)).toBe("holds");
-  expect(whole?.distinct).toBe(1882);
-  expect(reduced?.distinct).toBe(966);
+  expect(whole?.distinct).toBe(1886);
+  expect(reduced?.distinct).toBe(968);
 });

@@ -59,7 +59,7 @@ export class Ensemble {
   /** All servers have started and look for a leader. */
   start(words: Words): void {
     const { at, machines } = this;
-    const { history: txns, membership } = this.#bounds;
+    const { history: txns, membership, seemsNew, apacheLearners } = this.#bounds;
 
     // The txns of epoch 1 that exist before the run. Their values differ from those of the run's
     // writes.
@@ -75,6 +75,12 @@ export class Ensemble {
         ? []
         : [[makeZxid(1, values.length + 1), changeTo(ahead.change)] as const];
 
+    // To agree on an id and a secret doubles the states, so only a new ensemble has to do that.
+    const shared = !(seemsNew && epoch === 0) && {
+      identity: { id: "0".repeat(16), proposedIn: null },
+      secret: { key: "0".repeat(64), isInUse: !apacheLearners },
+    };
+
     for (let id = 1; id <= at.servers; id++) {
       const log = id === ahead?.server ? [...history, ...uncommitted] : history;
       const epochMetadata =
@@ -82,7 +88,7 @@ export class Ensemble {
       const disk =
         membership?.fresh.includes(id) === true
           ? WIPED_DISK
-          : { ...diskWith(log, epoch), epochMetadata };
+          : { ...diskWith(log, epoch), epochMetadata, ...shared };
       words[id - 1] = machines.servers.started(id as ServerId, disk);
     }
 

@@ -58,7 +58,7 @@ export interface ZabBounds {
    */
   readonly oracle: "best" | "any";
 
-  /** Whether leaders take their learners for Apache's, which get TRUNC where ours get SNAP. */
+  /** Whether the servers take each other for Apache's, which get TRUNC where ours get SNAP. */
   readonly apacheLearners?: true;
 
   /** Only set if the configuration changes during the run. */

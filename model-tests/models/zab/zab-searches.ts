@@ -57,6 +57,10 @@ const FIVE_SERVERS: ZabBounds = { ...ONE_CRASH, servers: 5 };
 /** After any events, all servers can be synchronized again, given one more epoch. */
 const LIVE_CRASH: ZabBounds = { ...ONE_CRASH, epochs: 3 };
 const LIVE_BREAK: ZabBounds = { ...ONE_CRASH, crashes: 0, breaks: 1, epochs: 3 };
+
+/** With a single txn, only Apache's learners get a TRUNC. */
+const LIVE_TRUNC: ZabBounds = { ...LIVE_CRASH, serving: 2, apacheLearners: true };
+
 const LIVENESS: ZabProperties = {
   always: [],
   neverStep: [],
@@ -64,8 +68,9 @@ const LIVENESS: ZabProperties = {
   reachable: ZAB_LIVENESS,
 };
 
-const TWO_EPOCHS_COMMIT = "two epochs commit";
-const NEW_ENSEMBLE_MISSES = [TWO_EPOCHS_COMMIT];
+/** A leader sends a TRUNC only within an epoch of which it has a txn itself, and else a SNAP. */
+const NEED_TWO_TXNS = ["two epochs commit", "an uncommitted txn is truncated"];
+const NEW_ENSEMBLE_MISSES = [...NEED_TWO_TXNS, "a deposed leader has not noticed it yet"];
 
 /** `beyond`: goals that are not reachable within these bounds. */
 function search(
@@ -141,7 +146,7 @@ export const ZAB_SEARCHES: readonly Search[] = [
   search("zab/new ensemble", "quick", { ...ONE_CRASH, seemsNew: true }, NEW_ENSEMBLE_MISSES),
   search("zab/two crashes", "long", TWO_CRASHES),
   search("zab/three epochs", "long", THREE_EPOCHS),
-  search("zab/all faults, one txn", "long", ALL_FAULTS_ONE_TXN, [TWO_EPOCHS_COMMIT]),
+  search("zab/all faults, one txn", "long", ALL_FAULTS_ONE_TXN, NEED_TWO_TXNS),
   search("zab/all faults", "long", ALL_FAULTS),
   search("zab/three txns", "quick", THREE_TXNS),
   {
@@ -151,6 +156,10 @@ export const ZAB_SEARCHES: readonly Search[] = [
   {
     ...search("zab/liveness, break", "quick", LIVE_BREAK),
     load: async () => zabModel({ bounds: LIVE_BREAK, properties: LIVENESS }),
+  },
+  {
+    ...search("zab/liveness, truncation", "quick", LIVE_TRUNC),
+    load: async () => zabModel({ bounds: LIVE_TRUNC, properties: LIVENESS }),
   },
   repairSearch("repair/break", "quick", DAMAGE),
   repairSearch("repair/crash", "quick", { ...DAMAGE, crashes: 1, breaks: 0 }),
@@ -168,11 +177,11 @@ export const ZAB_SEARCHES: readonly Search[] = [
   servingSearch("two txns", { txns: 2 }, 22),
   servingSearch("no fault", { txns: 3, crashes: 0, epochs: 1 }, 32),
   servingSearch("earlier txn", { history: 1, epochs: 3, apacheLearners: true }, 26),
-  servingSearch("any leader", { oracle: "any" }, 20),
+  servingSearch("any leader", { oracle: "any" }, 23),
   servingSearch("break", { txns: 0, breaks: 1, epochs: 3 }, 12),
   servingSearch("all, two faults", { serving: 3, history: 1, breaks: 1, epochs: 4 }, 25),
   // A lost disk is outside Zab: a deeper search finds a lost txn (docs/reference/searches.md).
   servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
   servingSearch("emptied server", EMPTIED, 60),
-  search("zab/five servers", "long", FIVE_SERVERS, [TWO_EPOCHS_COMMIT]),
+  search("zab/five servers", "long", FIVE_SERVERS, NEED_TWO_TXNS),
 ];

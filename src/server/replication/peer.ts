@@ -9,7 +9,7 @@
  */
 
 import { decidedId } from "../../../spec/ensemble/identity.ts";
-import { isAlone, NO_LINEAGE } from "../../../spec/ensemble/lineage.ts";
+import { isAlone } from "../../../spec/ensemble/lineage.ts";
 import { WORTH } from "../../../spec/ensemble/standing.ts";
 import type { PastVoters } from "../../../spec/ensemble/witnesses.ts";
 import { type PeerHot, peerMachine } from "../../../spec/peer/peer.machine.ts";
@@ -39,7 +39,6 @@ import type { LearnerHistory } from "./learner/learner-history.ts";
 import { LearnerRole } from "./learner/learner-role.ts";
 import type { ReconfigurablePeer } from "./membership/live-reconfiguration.ts";
 import type { PeerChart, PeerFunctions } from "./services/peer-chart.ts";
-import type { RoleHistory } from "./services/role-services.ts";
 
 const LAST_OF_EPOCH_0 = makeZxid(0, 0xffffffff);
 
@@ -127,7 +126,7 @@ export class Peer implements ReconfigurablePeer {
         break;
 
       case "STORAGE_FAILED": {
-        const message = services.history?.explainFailure(fact) ?? fact.message;
+        const message = services.history.explainFailure(fact);
         chart.send({ type: "STORAGE_FAILED", code: fact.code, message });
         return;
       }
@@ -190,12 +189,12 @@ export class Peer implements ReconfigurablePeer {
     const { deciding } = membership;
 
     // What a standalone server or a restore has written is no txn of any configuration.
-    const lastPeriod = history?.lineage.periods.at(-1);
+    const lastPeriod = history.lineage.periods.at(-1);
     const isWrittenAlone = lastPeriod !== undefined && isAlone(lastPeriod);
     const hasTxns = this.hasUncommittedTxns || (state.lastProcessed > 0 && !isWrittenAlone);
 
     // A decided id shows that the ensemble has served, even if this server has missed all its txns.
-    const hasServed = standing.current === "member" && decidedId(identity?.stored) !== null;
+    const hasServed = standing.current === "member" && decidedId(identity.stored) !== null;
 
     const configurations = deciding.length > 0 ? deciding : [{ quorum, isUsed: true }];
     return configurations.map((past) => ({
@@ -347,11 +346,11 @@ export class Peer implements ReconfigurablePeer {
       case "packet.send":
         return this.#sendToLeader(effect);
       case "leader.avoid":
-        return historyOf(services).avoid(effect.leader, effect.comparison);
+        return services.history.avoid(effect.leader, effect.comparison);
       case "history.keep":
         return services.exit(
           1,
-          `HISTORY_AT_STAKE: ${historyOf(services).explainLoss(effect.comparison)}`,
+          `HISTORY_AT_STAKE: ${services.history.explainLoss(effect.comparison)}`,
         );
       case "log.truncate":
         return this.#truncate(effect.zxid);
@@ -415,9 +414,9 @@ export class Peer implements ReconfigurablePeer {
     // The configurations on the disk decide whose votes count, so they are taken before any vote.
     services.treeReplaced();
     services.membership.recovered(recovered.epochMetadata ?? null);
-    services.standing.recovered(recovered, services.identity?.stored ?? null);
+    services.standing.recovered(recovered, services.identity.stored);
 
-    const refusal = services.history?.recovered(recovered) ?? null;
+    const refusal = services.history.recovered(recovered);
     if (refusal !== null) {
       chart.send({ type: "STANDALONE_REFUSED", message: refusal });
       return;
@@ -521,14 +520,14 @@ export class Peer implements ReconfigurablePeer {
     if (leader === null) {
       const { connection } = learnerOf(this.roles);
       standing.send({ type: "ACCEPTED" });
-      history?.accepted();
-      identity?.store(connection.identity);
-      secret?.store(connection.secret);
+      history.accepted();
+      identity.store(connection.identity);
+      secret.store(connection.secret);
     } else {
       const { epochAcked } = this.chart.context;
       standing.send({ type: "EPOCH_BEGUN" });
-      identity?.propose(epoch, leader.identitiesOf(epochAcked));
-      secret?.choose(leader.secretsOf(epochAcked));
+      identity.propose(epoch, leader.identitiesOf(epochAcked));
+      secret.choose(leader.secretsOf(epochAcked));
     }
 
     const epochMetadata = membership.epochMetadataFor(leader === null ? "learner" : "leader");
@@ -574,12 +573,12 @@ export class Peer implements ReconfigurablePeer {
     const leader = leaderOf(this.roles);
     this.#logServing("leading", { epoch });
     standing.send({ type: "ACCEPTED" });
-    history?.accepted();
+    history.accepted();
 
     // That quorum has also decided the configuration and the id. Both are settled before the role
     // opens: the broadcast starts with the new quorum rule, and UPTODATE names the id.
     membership.established(epoch);
-    identity?.established(epoch, leader.identitiesOf(this.chart.context.synced));
+    identity.established(epoch, leader.identitiesOf(this.chart.context.synced));
 
     // Servers that are still looking for a leader must be answered with the new epoch.
     election.established(epoch);
@@ -633,16 +632,16 @@ export class Peer implements ReconfigurablePeer {
       case "OBSERVERINFO": {
         const configVersion = 0;
         learner.connection.introduce(effect.packet, effect.epoch, configVersion, {
-          identity: this.services.identity?.stored ?? null,
-          lineage: this.services.history?.lineageAsLearner ?? NO_LINEAGE,
-          secret: this.services.secret?.stored ?? null,
+          identity: this.services.identity.stored,
+          lineage: this.services.history.lineageAsLearner,
+          secret: this.services.secret.stored,
           standing: this.services.standing.current,
         });
         return;
       }
 
       case "ACKEPOCH": {
-        const floorMs = this.services.floor?.remainingMs(this.chart.context.newEpoch);
+        const floorMs = this.services.floor.remainingMs(this.chart.context.newEpoch);
         learner.connection.ackEpoch(effect.epoch, effect.zxid, floorMs);
         return;
       }
@@ -710,13 +709,13 @@ export class Peer implements ReconfigurablePeer {
 
     // That quorum has also decided the leader's configuration, and the id that UPTODATE names.
     membership.established(epoch);
-    identity?.store(learnerOf(roles).connection.identity);
+    identity.store(learnerOf(roles).connection.identity);
 
     // Servers that are still looking for a leader must be answered with the new epoch.
     election.established(epoch);
 
     learnerOf(roles).open();
-    services.history?.checkRepair(epoch, { isObserver: chart.matches("observing") });
+    services.history.checkRepair(epoch, { isObserver: chart.matches("observing") });
   }
 
   #closeLearner(): void {
@@ -748,7 +747,7 @@ export class Peer implements ReconfigurablePeer {
   #openStandalone(): void {
     const { self, quorum, log, state, clients, secret } = this.services;
     state.setExact(true);
-    secret?.choose([]);
+    secret.choose([]);
 
     const broadcast = new LeaderBroadcast(self, quorum, state.lastProcessed, {
       openedBy: "standalone",
@@ -779,10 +778,6 @@ export interface Roles {
   standalone: Primary | null;
   leader: LeaderRole | null;
   learner: LearnerRole | null;
-}
-
-function historyOf({ history }: LeaderServices): RoleHistory {
-  return required(history, "Only a server that compares histories refuses a leader.");
 }
 
 function standaloneOf({ standalone }: Roles): Primary {

@@ -8,11 +8,14 @@
  * the log, Z10 for anything that a correct server never reports.
  */
 
+import { ownServices } from "../../../../harness/in-memory/own-services.ts";
 import { lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import type { QuorumConfig } from "../../../../spec/quorum.ts";
 import { counterOf, epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
+import type { Logger } from "../../../../src/common/io/environment.ts";
 import { APACHE, OWN_VERSION } from "../../../../src/common/protocol/quorum/peer-version.ts";
+import { standingIn, standingLine } from "../../../../src/common/protocol/quorum/standing.ts";
 import { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import type { RareFact } from "../../../../src/server/persistence/storage-facts.ts";
 import { LeaderRole } from "../../../../src/server/replication/leader/leader-role.ts";
@@ -31,7 +34,7 @@ import { ChangingMembers, type Members, SameMembers } from "./members.ts";
 import { ModelDisk } from "./model-disk.ts";
 import { LeaderLink, LearnerLink, socketOf } from "./model-links.ts";
 import { ModelLog } from "./model-log.ts";
-import { primaryOptions, proposalOf, Refused } from "./model-prepare.ts";
+import { primaryOptions, Refused } from "./model-prepare.ts";
 import { ModelState } from "./model-state.ts";
 import type { ServerOutput, Slot } from "./outputs.ts";
 import type {
@@ -42,7 +45,15 @@ import type {
   ServerState,
   StartingServer,
 } from "./server-state.ts";
-import { entriesOf, fromLeader, fromLearner, type Packet, requestOf, txnsOf } from "./values.ts";
+import {
+  entriesOf,
+  fromLeader,
+  fromLearner,
+  type Packet,
+  proposalOf,
+  requestOf,
+  txnsOf,
+} from "./values.ts";
 
 /** What all servers of a model share. */
 export interface MemberSetting {
@@ -285,6 +296,28 @@ export class Member {
 
   #services(): LeaderServices {
     const { members } = this;
+
+    // Among correct servers, there is no reason to report an error or to disconnect a learner
+    // because of an ack.
+    const logger: Logger = ({ level, message, data }) => {
+      if (level === "error" || data?.["reason"] === "ACK") {
+        this.alarm("Z10", `${message} (${data?.["reason"]})`);
+      }
+    };
+
+    const { identity, secret, floor, history } = ownServices({
+      self: this.self,
+      standing: this.standing,
+      membership: members,
+      storage: this.log,
+      database: this.tree,
+      logger,
+      peersVersion: this.#bounds.apacheLearners ? APACHE : OWN_VERSION,
+      nowMs: () => 0,
+      // Each epoch draws another id, so two decided ids would show as a foreign server.
+      random: () => this.peer.chart.context.newEpoch / 2 ** 32,
+    });
+
     return {
       self: this.self,
       get kind() {
@@ -293,10 +326,10 @@ export class Member {
       standalone: false,
       servesObservers: false,
       standing: this.standing,
-      identity: null,
-      secret: null,
-      floor: null,
-      history: null,
+      identity,
+      secret,
+      floor,
+      history,
       limits: {
         tickTimeMs: 0,
         // With this limit no role is brief, so no server backs off. That would only be a delay, and
@@ -347,13 +380,7 @@ export class Member {
       },
       charts: this.charts,
       counters: COUNTERS,
-      // Among correct servers, there is no reason to report an error or to disconnect a learner
-      // because of an ack.
-      logger: ({ level, message, data }) => {
-        if (level === "error" || data?.["reason"] === "ACK") {
-          this.alarm("Z10", `${message} (${data?.["reason"]})`);
-        }
-      },
+      logger,
       tracer: null,
       nowMs: () => 0,
       treeReplaced: () => members.treeReplaced(),
@@ -375,17 +402,29 @@ export class Member {
   #leaderLink(leader: ServerId): LeaderLink {
     return new LeaderLink(leader, (packet) => {
       this.#checkPromise(packet);
-      this.out({ type: "up", leader, packet });
+      this.out({ type: "up", leader, packet: this.#asReceived(packet) });
     });
   }
 
   #learnerLink(from: ServerId, slot: Slot): LearnerLink {
     const link = new LearnerLink(from, slot, (packet) => {
       this.#checkPromise(packet);
-      this.out({ type: "down", learner: from, slot, packet });
+      this.out({ type: "down", learner: from, slot, packet: this.#asReceived(packet) });
     });
     this.#learnerLinks.push(link);
     return link;
+  }
+
+  /**
+   * Without the lines of its first packet, a server is taken for one of Apache's. Only its standing
+   * stays, so that a quorum of new servers can begin.
+   */
+  #asReceived<Sent extends Packet>(packet: Sent): Sent {
+    const isFirst = packet.type === "FOLLOWERINFO" || packet.type === "LEADERINFO";
+    if (!isFirst || !this.#bounds.apacheLearners) return packet;
+
+    const standing = standingIn(packet.lines);
+    return { ...packet, lines: standing === null ? "" : standingLine(standing) };
   }
 
   #closed(link: LeaderLink | LearnerLink): void {
@@ -429,12 +468,13 @@ export class Member {
     if (leader !== null) {
       roles.leader = new LeaderRole(this.peer.services, chart);
       roles.leader.resume({
-        learners: leader.learners.map(({ from, slot, highestAck, forwarded }) => {
+        learners: leader.learners.map(({ from, slot, highestAck, forwarded, known }) => {
           return {
             link: this.#learnerLink(from, slot).asPacketLink,
             from: `s${from}`,
             highestAck,
             forwarded,
+            known,
           };
         }),
         broadcast: leader.broadcast && {
@@ -444,19 +484,13 @@ export class Member {
       });
     }
 
-    // The model has no ensemble ids, so each handler is as after the introduction of a learner that
-    // has none. Apache's learners say nothing about ids.
-    const version = this.#bounds.apacheLearners ? APACHE : OWN_VERSION;
-    for (const { from, slot } of leader?.learners ?? []) {
-      roles.leader!.handler(socketOf(from, slot))!.version = version;
-    }
-
     if (learner === null) return;
-    const { history, broadcast } = learner;
+    const { known, history, broadcast } = learner;
     const link = this.#leaderLink(learner.leader).asPacketLink;
     roles.learner = new LearnerRole(link, this.peer.services, chart);
     roles.learner.resume({
       link,
+      known,
       history: history && { ...history, waiting: entriesOf(history.waiting) },
       broadcast: broadcast && { ...broadcast, proposals: entriesOf(broadcast.proposals) },
     });
@@ -464,7 +498,7 @@ export class Member {
 
   /** The leader's state as plain data, in an order that does not depend on the order of events. */
   #stored({ learners, broadcast }: LeaderRole["state"]): LeaderState {
-    const links = learners.map(({ link, highestAck, forwarded }) => {
+    const links = learners.map(({ link, highestAck, forwarded, known }) => {
       const { from, slot, socket } = link as unknown as LearnerLink;
       return {
         from,
@@ -472,6 +506,7 @@ export class Member {
         chart: this.charts.slot(`learner.${socket}`).stored,
         forwarded,
         highestAck,
+        known,
       };
     });
     return {
@@ -486,9 +521,10 @@ export class Member {
   }
 }
 
-function learnerState({ link, history, broadcast }: LearnerRole["state"]): LearnerState {
+function learnerState({ link, known, history, broadcast }: LearnerRole["state"]): LearnerState {
   return {
     leader: (link as unknown as LeaderLink).leader,
+    known,
     history: history && { ...history, waiting: txnsOf(history.waiting) },
     broadcast: broadcast && { ...broadcast, proposals: txnsOf(broadcast.proposals) },
   };

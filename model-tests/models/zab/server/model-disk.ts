@@ -7,6 +7,8 @@
  * A `History` is a list of txns, and also represents the tree that results from them.
  */
 
+import type { Identity } from "../../../../spec/ensemble/identity.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import { type History, lastZxid } from "../../../../spec/invariants/zab-view.ts";
 import type { recoveryMachine } from "../../../../spec/storage/recovery.machine.ts";
 import type { Cut, RecoveryEffect } from "../../../../spec/storage/recovery-setup.ts";
@@ -52,6 +54,10 @@ export interface DiskState {
    */
   readonly epochMetadata: string | null;
 
+  /** The files ensembleId and sessionSecret. */
+  readonly identity: Identity | null;
+  readonly secret: SessionSecret | null;
+
   /** Pending writes of the epoch files, oldest first. */
   readonly epochWrites: readonly EpochWrite[];
 
@@ -76,6 +82,8 @@ export const EMPTY_DISK: DiskState = {
   writing: [],
   gathered: [],
   epochMetadata: null,
+  identity: null,
+  secret: null,
   epochWrites: [],
   snapshot: null,
   truncateTo: null,
@@ -149,6 +157,11 @@ export class ModelDisk {
 
   writeEpoch(...write: EpochWrite): void {
     this.#set({ epochWrites: [...this.#now.epochWrites, write] });
+  }
+
+  /** These writes are durable at once, which spares the search a step for each of them. */
+  writeShared(files: Partial<Pick<DiskState, "identity" | "secret">>): void {
+    this.#set(files);
   }
 
   /** Completes the oldest pending write of an epoch file, and returns it. */

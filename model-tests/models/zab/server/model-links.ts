@@ -5,12 +5,13 @@
  */
 
 import { epochOf, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
-import { identityLine } from "../../../../src/common/protocol/quorum/identity.ts";
 import { PacketType } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { standingIn } from "../../../../src/common/protocol/quorum/standing.ts";
 import type { PacketLink } from "../../../../src/server/replication/links/packet-link.ts";
 import type { Slot } from "./outputs.ts";
 import { type DownPacket, treeOf, txnOf, type UpPacket } from "./values.ts";
+
+/** The fields of Apache at the start of the data of FOLLOWERINFO. */
+const LEARNER_INFO_BYTES = 20;
 
 /** Common base of all links in the model; they have no delays. */
 abstract class ModelLink {
@@ -53,7 +54,7 @@ export class LeaderLink extends ModelLink {
       this.#out({
         type: "FOLLOWERINFO",
         acceptedEpoch: epochOf(zxid),
-        standing: standingIn(String(data))!,
+        lines: data!.toString("latin1", LEARNER_INFO_BYTES),
       });
     } else if (type === PacketType.ACK) {
       this.#out({ type: "ACK", zxid });
@@ -127,6 +128,8 @@ export class LearnerLink extends ModelLink {
 }
 
 function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
+  const lines = () => data?.toString("latin1") ?? "";
+
   switch (type) {
     case PacketType.PROPOSAL:
       return { type: "PROPOSAL", txn: txnOf(zxid, data as Buffer) };
@@ -137,18 +140,14 @@ function downPacket(type: number, zxid: Zxid, data: Buffer | null): DownPacket {
     case PacketType.DIFF:
       return { type: "DIFF", zxid };
     case PacketType.TRUNC:
-      return { type: "TRUNC", zxid };
+      return { type: "TRUNC", zxid, lines: lines() };
     case PacketType.LEADERINFO:
-      return { type: "LEADERINFO", epoch: epochOf(zxid) };
+      return { type: "LEADERINFO", epoch: epochOf(zxid), lines: lines() };
     case PacketType.NEWLEADER:
-      return {
-        type: "NEWLEADER",
-        epoch: epochOf(zxid),
-        configuration: String(data ?? "").replace(identityLine(null), ""),
-      };
+      return { type: "NEWLEADER", epoch: epochOf(zxid), lines: lines() };
     case PacketType.UPTODATE:
-      return { type: "UPTODATE" };
+      return { type: "UPTODATE", lines: lines() };
     default:
-      return { type: "SNAP", zxid };
+      return { type: "SNAP", zxid, lines: lines() };
   }
 }

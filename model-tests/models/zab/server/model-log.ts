@@ -4,6 +4,8 @@
  * the disk's answers as facts when the model decides that an operation completes.
  */
 
+import type { Identity } from "../../../../spec/ensemble/identity.ts";
+import type { SessionSecret } from "../../../../spec/ensemble/session-secret.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, NO_ZXID, type Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
@@ -45,6 +47,7 @@ export class ModelLog implements RoleLog, RoleStorage {
   readonly logsTxns = true;
 
   // One object stands for all parts of the storage.
+  readonly log = this;
   readonly epochs = this;
   readonly snapshots = this;
 
@@ -86,6 +89,32 @@ export class ModelLog implements RoleLog, RoleStorage {
 
   writeEpochMetadata(currentEpoch: Epoch, epochMetadata: string | null): void {
     this.disk.writeEpoch("epochMetadata", currentEpoch, epochMetadata);
+  }
+
+  get storedCurrentEpoch(): Epoch {
+    return this.disk.state.currentEpoch;
+  }
+
+  get identity(): Identity | null {
+    return this.disk.state.identity;
+  }
+
+  readonly isIdentityDurable = true;
+
+  writeIdentity(identity: Identity): void {
+    this.disk.writeShared({ identity });
+  }
+
+  get secret(): SessionSecret | null {
+    return this.disk.state.secret;
+  }
+
+  writeSecret(secret: SessionSecret): void {
+    this.disk.writeShared({ secret });
+  }
+
+  get lastAppended(): Zxid {
+    return this.#lastLogged;
   }
 
   /**

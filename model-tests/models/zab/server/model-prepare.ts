@@ -7,11 +7,9 @@
 import type { Txn as ModelTxn } from "../../../../spec/invariants/zab-view.ts";
 import type { Zxid } from "../../../../spec/vocabulary.ts";
 import { assert } from "../../../../src/common/assert.ts";
-import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../../src/common/protocol/txn.ts";
 import type { ServerCounters } from "../../../../src/common/telemetry/counters.ts";
 import { membershipText } from "../../../../src/server/config/ensemble/membership.ts";
-import type { Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
 import type { PrimaryOptions } from "../../../../src/server/replication/leader/primary.ts";
 import type { Prepare, Prepared } from "../../../../src/server/requests/write/prepare.ts";
 import type { WriteRequest } from "../../../../src/server/sessions/upstream.ts";
@@ -19,7 +17,7 @@ import { configurationOf, isChange, textOfChange, votersOfChange } from "./confi
 import type { Members } from "./members.ts";
 import type { ModelState } from "./model-state.ts";
 import type { ServerOutput } from "./outputs.ts";
-import { entryOf } from "./values.ts";
+import { proposalOf } from "./values.ts";
 
 interface MemberView extends Pick<PrimaryOptions, "self"> {
   readonly tree: ModelState;
@@ -35,20 +33,6 @@ const nothing = (): void => {};
  * proposes nothing, which saves states, and may repeat the request later.
  */
 export class Refused extends Error {}
-
-/** The cores only read the type of a txn, and the configuration in a reconfig. */
-export function proposalOf(txn: ModelTxn): Proposal {
-  const [zxid] = txn;
-  const body = isChange(txn)
-    ? { type: OpCode.reconfig, data: Buffer.from(textOfChange(txn)) }
-    : { type: OpCode.setData };
-  return {
-    zxid,
-    entry: entryOf(txn),
-    txn: { zxid, type: body.type, body } as Txn,
-    proposedAtMs: 0,
-  };
-}
 
 export function primaryOptions(member: MemberView, counters: ServerCounters): PrimaryOptions {
   const replica = {

@@ -12,8 +12,9 @@ import type {
   RoleState,
   SnapshotSlices,
 } from "../../../../src/server/replication/replica/replica.ts";
+import { LineageRecorder } from "../../../../src/server/tree/lineage.ts";
 import type { Recovered } from "./model-disk.ts";
-import { entryOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
+import { entryOf, proposalOf, snapshotBytes, txnOf, txnsOf } from "./values.ts";
 
 export interface TreeState {
   /** Applied txns; empty while a leader's snapshot replaces them. */
@@ -59,6 +60,18 @@ export class ModelState implements RoleState {
 
   get lastProcessed(): Zxid {
     return this.tree.length === 0 ? this.#emptyAt : lastZxid(this.tree);
+  }
+
+  /** The same as `lastProcessed`, under the name that production's Database has for it. */
+  get lastProcessedZxid(): Zxid {
+    return this.lastProcessed;
+  }
+
+  /** Production keeps the lineage with the tree. Here it is derived again whenever it is needed. */
+  get lineage(): LineageRecorder {
+    const recorder = new LineageRecorder();
+    for (const txn of this.tree) recorder.recordTxn(proposalOf(txn).txn);
+    return recorder;
   }
 
   keep(_zxid: Zxid, entry: Buffer): Buffer {

@@ -6,6 +6,7 @@
 
 import type { LearnerHandlerStateName } from "../../../../spec/ensemble/learner-handler.machine.ts";
 import { learnerHandlerMachine } from "../../../../spec/ensemble/learner-handler.machine.ts";
+import { NO_LINEAGE } from "../../../../spec/ensemble/lineage.ts";
 import { reconfigMachine } from "../../../../spec/ensemble/reconfig.machine.ts";
 import type { History } from "../../../../spec/invariants/zab-view.ts";
 import { peerMachine } from "../../../../spec/peer/peer.machine.ts";
@@ -24,6 +25,7 @@ import type { ServerOutput } from "./outputs.ts";
 import type {
   LeaderState,
   LearnerLinkState,
+  LearnerState,
   ServerEvent,
   ServerState,
   StartingServer,
@@ -151,7 +153,9 @@ function renumbered(state: ServerState, from: ServerId): ServerState {
  * - the servers that joined and acknowledged are only needed while waiting for their quorum;
  * - how far a learner has acknowledged matters only beyond the committed txns;
  * - a learner's last zxid and epoch are only needed until its history is sent, and its acks before
- *   UPTODATE only until it is synchronized.
+ *   UPTODATE only until it is synchronized;
+ * - what a learner has said of itself is only needed until its history is sent, because the model
+ *   has no pings, and what a leader has said only until the learner has stored it.
  */
 function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): ServerState {
   const context = state.peer.context as PeerContext;
@@ -172,10 +176,11 @@ function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): Server
     },
   };
 
-  const { leader } = state;
+  const { leader, learner } = state;
   return {
     ...state,
     peer,
+    learner: learner && withoutStoredNews(learner),
     leader:
       leader === null
         ? null
@@ -187,12 +192,19 @@ function withoutDeadMemory(state: ServerState, path: PeerChart["state"]): Server
   };
 }
 
+function withoutStoredNews(learner: LearnerState): LearnerState {
+  if (learner.broadcast === null) return learner;
+  return { ...learner, known: { ...learner.known, identity: null, secret: null } };
+}
+
 function withoutOldAcks(
   broadcast: NonNullable<LeaderState["broadcast"]>,
 ): LeaderState["broadcast"] {
   const { ackedUpTo, lastCommitted } = broadcast;
   return { ...broadcast, ackedUpTo: ackedUpTo.filter(([, zxid]) => zxid > lastCommitted) };
 }
+
+const NOTHING_SAID = { identity: null, secret: null, lineage: NO_LINEAGE };
 
 function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
   const state = learner.chart.value as LearnerHandlerStateName;
@@ -211,6 +223,7 @@ function withoutDeadAcks(learner: LearnerLinkState): LearnerLinkState {
       ? learner.chart
       : { ...learner.chart, context: { ...context, learnerZxid: ZERO_ZXID, learnerAcceptedEpoch } },
     highestAck: streaming ? NO_ZXID : learner.highestAck,
+    known: learner.forwarded ? { ...learner.known, ...NOTHING_SAID } : learner.known,
   };
 }
 

@@ -15,8 +15,10 @@ import type { peerMachine } from "../../../../spec/peer/peer.machine.ts";
 import type { PeerEffect } from "../../../../spec/peer/setup.ts";
 import type { ServerId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { LeaderBroadcastState } from "../../../../src/server/replication/leader/leader-broadcast.ts";
+import type { KnownOfLearner } from "../../../../src/server/replication/leader/leader-role.ts";
 import type { LearnerBroadcastState } from "../../../../src/server/replication/learner/learner-broadcast.ts";
 import type { LearnerHistoryState } from "../../../../src/server/replication/learner/learner-history.ts";
+import type { LearnerRole } from "../../../../src/server/replication/learner/learner-role.ts";
 import type { ChartMachine, ChartState } from "../../../model-checker/chart-machine.ts";
 import type { MembersState } from "./members.ts";
 import type { DiskState, RecoveryChart } from "./model-disk.ts";
@@ -44,11 +46,13 @@ export interface LearnerLinkState {
   readonly chart: ChartState;
   readonly forwarded: boolean;
   readonly highestAck: Zxid;
+  readonly known: KnownOfLearner;
 }
 
 /** A learner's state: `history` during synchronization, `broadcast` afterwards. */
 export interface LearnerState {
   readonly leader: ServerId;
+  readonly known: LearnerRole["state"]["known"];
   readonly history: (Omit<LearnerHistoryState, "waiting"> & { readonly waiting: History }) | null;
   readonly broadcast:
     | (Omit<LearnerBroadcastState, "proposals"> & { readonly proposals: History })

@@ -1,10 +1,9 @@
 /**
  * Packets and txns as plain values, which can be part of a state of the Zab model, and their
  * conversion to what production's roles expect. A txn is a pair `[zxid, value]`, and its log entry
- * is the one byte of its value.
+ * is a session id whose first byte is that value.
  */
 
-import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import type { History, Txn } from "../../../../spec/invariants/zab-view.ts";
 import { type Epoch, makeZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import { JuteWriter } from "../../../../src/common/protocol/jute/jute-writer.ts";
@@ -14,29 +13,42 @@ import {
   PacketType,
   type QuorumPacket,
 } from "../../../../src/common/protocol/quorum/quorum-packet.ts";
-import { standingLine } from "../../../../src/common/protocol/quorum/standing.ts";
 import { LearnerInfo } from "../../../../src/common/protocol/records.ts";
+import {
+  type Txn as DecodedTxn,
+  sessionOfEntry,
+  timeOfEntry,
+} from "../../../../src/common/protocol/txn.ts";
+import type { Proposal } from "../../../../src/server/replication/leader/leader-broadcast.ts";
+import { isChange, textOfChange } from "./configurations.ts";
+
+/** The comment lines in the data of a packet, exactly as production's roles have written them. */
+interface Lines {
+  readonly lines: string;
+}
 
 /** From a leader to a learner. SNAPSHOT is the stream that follows SNAP. */
 export type DownPacket =
-  | { readonly type: "LEADERINFO"; readonly epoch: Epoch }
-  /** `configuration`: text of the leader's configuration; "" if it never changes. */
-  | { readonly type: "NEWLEADER"; readonly epoch: Epoch; readonly configuration: string }
-  | { readonly type: "DIFF" | "TRUNC" | "SNAP" | "COMMIT"; readonly zxid: Zxid }
+  /** The lines of NEWLEADER begin with the leader's configuration, if that ever changes. */
+  | (Lines & { readonly type: "LEADERINFO" | "NEWLEADER"; readonly epoch: Epoch })
+  | (Lines & { readonly type: "TRUNC" | "SNAP"; readonly zxid: Zxid })
+  | (Lines & { readonly type: "UPTODATE" })
+  | { readonly type: "DIFF" | "COMMIT"; readonly zxid: Zxid }
   | { readonly type: "SNAPSHOT"; readonly tree: History }
-  | { readonly type: "PROPOSAL"; readonly txn: Txn }
-  | { readonly type: "UPTODATE" };
+  | { readonly type: "PROPOSAL"; readonly txn: Txn };
 
 /** From a learner to its leader. */
 export type UpPacket =
-  | { readonly type: "FOLLOWERINFO"; readonly acceptedEpoch: Epoch; readonly standing: Standing }
+  | (Lines & { readonly type: "FOLLOWERINFO"; readonly acceptedEpoch: Epoch })
   | { readonly type: "ACKEPOCH"; readonly currentEpoch: number; readonly lastZxid: Zxid }
   | { readonly type: "ACK"; readonly zxid: Zxid };
 
 export type Packet = DownPacket | UpPacket;
 
 /** The value of a txn is the number of its write, which is sufficient for the model. */
-const ENTRIES = Array.from({ length: 256 }, (_, value) => Buffer.from([value]));
+const ENTRIES = Array.from({ length: 256 }, (_, value) =>
+  Buffer.from([value, 0, 0, 0, 0, 0, 0, 0]),
+);
 
 export const entryOf = ([, value]: Txn): Buffer => ENTRIES[value] as Buffer;
 export const txnOf = (zxid: Zxid, entry: Buffer): Txn => [zxid, entry[0] as number];
@@ -45,6 +57,17 @@ export const txnsOf = (
 ): History => Array.from(entries, ({ zxid, entry }) => txnOf(zxid, entry));
 export const entriesOf = (history: History): { zxid: Zxid; entry: Buffer }[] =>
   history.map((txn) => ({ zxid: txn[0], entry: entryOf(txn) }));
+
+/** The cores read only the type of a txn, its id, and the configuration in a reconfig. */
+export function proposalOf(txn: Txn): Proposal {
+  const [zxid] = txn;
+  const entry = entryOf(txn);
+  const body = isChange(txn)
+    ? { type: OpCode.reconfig, data: Buffer.from(textOfChange(txn)) }
+    : { type: OpCode.setData };
+  const header = { zxid, time: timeOfEntry(entry), sessionId: sessionOfEntry(entry) };
+  return { zxid, entry, txn: { ...header, type: body.type, body } as DecodedTxn, proposedAtMs: 0 };
+}
 
 /** The tree for which each buffer of `snapshotBytes` stands. */
 const trees = new WeakMap<Buffer, History>();
@@ -66,14 +89,14 @@ const packet = (type: number, zxid: number, data: Buffer | null = null): QuorumP
   authinfo: null,
 });
 
-function introduction(serverid: ServerId, standing: Standing): Buffer {
+function introduction(serverid: ServerId, lines: string): Buffer {
   const writer = new JuteWriter(32);
   LearnerInfo.write(writer, {
     serverid,
     protocolVersion: LEARNER_PROTOCOL_VERSION,
     configVersion: 0,
   });
-  writer.raw(Buffer.from(standingLine(standing)));
+  writer.raw(Buffer.from(lines));
   return writer.take();
 }
 
@@ -84,7 +107,7 @@ export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
       return packet(
         PacketType.FOLLOWERINFO,
         makeZxid(sent.acceptedEpoch, 0),
-        introduction(from, sent.standing),
+        introduction(from, sent.lines),
       );
     case "ACKEPOCH": {
       const data = Buffer.alloc(4);
@@ -100,13 +123,15 @@ export function fromLearner(sent: UpPacket, from: ServerId): QuorumPacket {
 export function fromLeader(sent: Exclude<DownPacket, { type: "SNAPSHOT" }>): QuorumPacket {
   switch (sent.type) {
     case "LEADERINFO":
-      return packet(PacketType.LEADERINFO, makeZxid(sent.epoch, 0));
     case "NEWLEADER":
-      return packet(PacketType.NEWLEADER, makeZxid(sent.epoch, 0), Buffer.from(sent.configuration));
+      return packet(PacketType[sent.type], makeZxid(sent.epoch, 0), Buffer.from(sent.lines));
+    case "TRUNC":
+    case "SNAP":
+      return packet(PacketType[sent.type], sent.zxid, Buffer.from(sent.lines));
     case "PROPOSAL":
       return packet(PacketType.PROPOSAL, sent.txn[0], entryOf(sent.txn));
     case "UPTODATE":
-      return packet(PacketType.UPTODATE, -1);
+      return packet(PacketType.UPTODATE, -1, Buffer.from(sent.lines));
     default:
       return packet(PacketType[sent.type], sent.zxid);
   }

@@ -45,9 +45,14 @@ import type { Primary } from "./primary.ts";
  */
 export interface LeaderState {
   readonly learners: readonly (Pick<LearnerHandler, "link" | "from" | "highestAck"> &
-    Pick<Learner, "forwarded">)[];
+    Pick<Learner, "forwarded"> & { readonly known: KnownOfLearner })[];
   readonly broadcast: LeaderBroadcastState | null;
 }
+
+/** What a leader still needs of the introduction of a learner that it has admitted. */
+export type KnownOfLearner = Readonly<
+  Pick<LearnerHandler, "version" | "identity" | "secret" | "lineage">
+>;
 
 /** The id and the timeout of a session in a learner's PING. */
 const SESSION_BYTES = 12;
@@ -80,17 +85,17 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
 
   get state(): LeaderState {
     const learners = this.learners().map(({ handler, forwarded }) => {
-      const { link, from, highestAck } = handler;
-      return { link, from, highestAck, forwarded };
+      const { link, from, highestAck, version, identity, secret, lineage } = handler;
+      const known = { version, identity, secret, lineage };
+      return { link, from, highestAck, forwarded, known };
     });
     return { learners, broadcast: this.broadcast?.state ?? null };
   }
 
   /** Restores `state`; the learners' charts are already running. */
   resume({ learners, broadcast }: LeaderState): void {
-    for (const { link, from, highestAck, forwarded } of learners) {
-      const handler = this.add(link, from, { forwarded });
-      handler.highestAck = highestAck;
+    for (const { link, from, highestAck, forwarded, known } of learners) {
+      Object.assign(this.add(link, from, { forwarded }), known, { highestAck });
     }
     if (broadcast === null) return;
 
@@ -171,7 +176,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
 
     // The epoch may have been established without enough servers that can agree on an id.
     const voters = this.followers().filter((id) => isVoter(this.services.quorum, id));
-    this.services.identity?.retryAgreement(this.chart.context.newEpoch, this.identitiesOf(voters));
+    this.services.identity.retryAgreement(this.chart.context.newEpoch, this.identitiesOf(voters));
     this.#shareSecret();
 
     // Without a quorum nothing can be committed, and the other servers may have a new leader. This
@@ -237,7 +242,7 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
   /** Uses the session secret only while all members can check it, and tells the learners. */
   #shareSecret(): void {
     const apacheLearners = this.learners().filter(({ handler }) => handler.version === APACHE);
-    this.services.secret?.reviewUse(apacheLearners.map(({ handler }) => handler.sid));
+    this.services.secret.reviewUse(apacheLearners.map(({ handler }) => handler.sid));
 
     for (const handler of this.streaming()) {
       if (handler.lacksSecret) this.ping(handler);
@@ -364,12 +369,12 @@ export class LeaderRole extends LearnerMaster<LeaderServices> {
     return Math.max(this.broadcast?.lastProposed ?? epochStart, epochStart) as Zxid;
   }
 
-  get floorMs(): number | undefined {
-    return this.services.floor?.remainingMs(this.chart.context.newEpoch);
+  get floorMs(): number {
+    return this.services.floor.remainingMs(this.chart.context.newEpoch);
   }
 
   floorReported(remainingMs: number): void {
-    this.services.floor?.learnerSaid(this.chart.context.newEpoch, remainingMs);
+    this.services.floor.learnerSaid(this.chart.context.newEpoch, remainingMs);
     this.primary?.authority.applyFloor();
   }
 

@@ -219,7 +219,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** Whether the session secret has changed since this learner was last sent it. */
   get lacksSecret(): boolean {
-    const own = this.#services.secret?.stored ?? null;
+    const own = this.#services.secret.stored;
     return this.version !== APACHE && own !== null && own !== this.secret;
   }
 
@@ -392,7 +392,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     this.standing ??= standingIn(data.toString("latin1", LEARNER_INFO_BYTES));
 
     // A server of another ensemble must neither count for a quorum nor have its history replaced.
-    if (identity?.refuses(sid, this.from, decidedId(this.identity))) {
+    if (identity.refuses(sid, this.from, decidedId(this.identity))) {
       this.refuse(OTHER_ENSEMBLE);
       return;
     }
@@ -451,7 +451,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
 
   /** The id of the ensemble as the leader has decided or proposed it; null if there is none. */
   get #leadersIdentity(): Identity | null {
-    return this.#services.identity?.forEpoch(this.chart.context.epoch as Epoch) ?? null;
+    return this.#services.identity.forEpoch(this.chart.context.epoch as Epoch);
   }
 
   /**
@@ -469,7 +469,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
   #newsOfSecret(): string {
     if (!this.lacksSecret) return "";
 
-    this.secret = this.#services.secret!.stored;
+    this.secret = this.#services.secret.stored;
     return secretLine(this.secret);
   }
 
@@ -513,7 +513,7 @@ export class LearnerHandler implements ForwardingLink, PingedLink {
     // The leader may have chosen an id since the learner introduced itself, so the ids are compared
     // again before the learner's history is changed.
     const theirs = decidedId(this.identity);
-    if (this.#services.identity?.refuses(this.sid, this.from, theirs, this.#leadersIdentity?.id)) {
+    if (this.#services.identity.refuses(this.sid, this.from, theirs, this.#leadersIdentity?.id)) {
       this.refuse(OTHER_ENSEMBLE);
       return;
     }

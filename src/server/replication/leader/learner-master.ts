@@ -241,11 +241,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     );
 
     const isApache = handler.version === APACHE;
-    if (
-      isApache &&
-      history !== null &&
-      wouldEraseOtherHistory(history.lineage, this.lastProposed, learnerZxid)
-    ) {
+    if (isApache && wouldEraseOtherHistory(history.lineage, this.lastProposed, learnerZxid)) {
       // The link stays open until initLimit, because Apache's server retries without a pause.
       logger(apacheHistoryAtStake(handler.sid, learnerZxid));
       return;
@@ -283,7 +279,7 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
     learnerZxid: Zxid,
   ): Pick<HistorySenderOptions, "mayKeepHistory" | "senderData"> {
     const { history } = this.services;
-    if (history === null || version === APACHE) {
+    if (version === APACHE) {
       return { mayKeepHistory: () => true, senderData: () => null };
     }
 

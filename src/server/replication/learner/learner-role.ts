@@ -48,6 +48,10 @@ import { LearnerHistory, type LearnerHistoryState } from "./learner-history.ts";
 /** State of the role between two steps, as stored by the model checker. */
 export interface LearnerState {
   readonly link: PacketLink;
+
+  /** What the leader's packets have told this server. */
+  readonly known: Readonly<Pick<LeaderConnection, "version" | "identity" | "secret">>;
+
   readonly history: LearnerHistoryState | null;
   readonly broadcast: LearnerBroadcastState | null;
 }
@@ -107,14 +111,14 @@ export class LearnerRole implements Upstream, AuthorityLink {
 
     // The chart leaves such a leader, and the next election would find the same one at once.
     if (event.type === "LEADERINFO" && event.epoch < acceptedEpoch && leader !== null) {
-      history?.leaderIsOutdated(leader, event.epoch, currentEpoch);
+      history.leaderIsOutdated(leader, event.epoch, currentEpoch);
     }
 
     if (event.type === "NEWLEADER") {
-      this.#services.floor?.leaderSaid(event.epoch, this.connection.floorMs ?? 0);
+      this.#services.floor.leaderSaid(event.epoch, this.connection.floorMs ?? 0);
     }
 
-    if (history !== null && (event.type === "TRUNC" || event.type === "SNAP")) {
+    if (event.type === "TRUNC" || event.type === "SNAP") {
       const isObserver = this.mode === "observer";
       const sender = this.connection.sender ?? apacheSender(event.zxid, newEpoch, { isObserver });
       this.comparison = history.compareWith(sender, newEpoch);
@@ -139,15 +143,18 @@ export class LearnerRole implements Upstream, AuthorityLink {
 
   get state(): LearnerState {
     const { history, broadcast } = this;
+    const { link, version, identity, secret } = this.connection;
     return {
-      link: this.connection.link,
+      link,
+      known: { version, identity, secret },
       history: history?.state ?? null,
       broadcast: broadcast?.state ?? null,
     };
   }
 
   /** Restores `state`. */
-  resume({ history, broadcast }: LearnerState): void {
+  resume({ known, history, broadcast }: LearnerState): void {
+    Object.assign(this.connection, known);
     if (history !== null) {
       this.history = this.#newHistory(history.lastReceived);
       this.history.resume(history);
@@ -377,15 +384,15 @@ export class LearnerRole implements Upstream, AuthorityLink {
     // If the epoch began without an id for the ensemble, pings carry the proposal and the decision.
     const { identity, secret } = this.#services;
     const leadersIdentity = identityIn(String(data));
-    if (leadersIdentity !== null) identity?.store(leadersIdentity);
+    if (leadersIdentity !== null) identity.store(leadersIdentity);
 
     // A ping also says when the secret for the passwords of sessions goes in or out of use.
     const leadersSecret = secretIn(String(data));
-    if (leadersSecret !== null) secret?.store(leadersSecret);
+    if (leadersSecret !== null) secret.store(leadersSecret);
 
     // The leader counts the answer as a vote for that id, so the id is named once it is durable.
     const answer =
-      leadersIdentity !== null && identity?.isDurable
+      leadersIdentity !== null && identity.isDurable
         ? Buffer.from(identityLine(identity.stored))
         : NOTHING;
     this.connection.link.send(PacketType.PING, zxid, answer);

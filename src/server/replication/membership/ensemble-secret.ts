@@ -18,7 +18,6 @@ import type { ServerConfig } from "../../config/config.ts";
 import type { EpochStore } from "../../persistence/epoch-store.ts";
 import type { GeneratedSecret } from "../../sessions/session-ids.ts";
 import type { RoleSecret } from "../services/role-services.ts";
-import type { EnsembleMembership } from "./ensemble-membership.ts";
 
 export interface EnsembleSecretOptions {
   readonly config: Pick<
@@ -26,7 +25,7 @@ export interface EnsembleSecretOptions {
     "serverId" | "standalone" | "sessionSecret" | "apacheSessionPasswords"
   >;
   readonly storage: Pick<EpochStore, "secret" | "writeSecret">;
-  readonly membership: Pick<EnsembleMembership, "current">;
+  readonly membership: { readonly current: { readonly servers: readonly { id: ServerId }[] } };
   readonly cryptography: Pick<Cryptography, "randomBytes">;
   readonly logger: Logger;
 

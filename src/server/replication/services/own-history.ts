@@ -37,14 +37,21 @@ import {
 import { originIn } from "../../persistence/epoch-metadata.ts";
 import type { Storage } from "../../persistence/storage.ts";
 import type { RecoveredFact, StorageFailure } from "../../persistence/storage-facts.ts";
-import type { Replica } from "../replica/replica.ts";
 import type { OwnStanding } from "./own-standing.ts";
 import type { RoleHistory } from "./role-services.ts";
 
 export interface OwnHistoryOptions {
   readonly config: ServerConfig;
-  readonly storage: Pick<Storage, "log" | "epochs">;
-  readonly replica: Pick<Replica, "database">;
+  readonly storage: {
+    readonly log: Pick<Storage["log"], "committed" | "lacksMark" | "lastAppended">;
+    readonly epochs: Pick<Storage["epochs"], "storedCurrentEpoch" | "writeEpochMetadata">;
+  };
+  readonly replica: {
+    readonly database: {
+      readonly lineage: { readonly current: Lineage };
+      readonly lastProcessedZxid: Zxid;
+    };
+  };
   readonly standing: Pick<OwnStanding, "current">;
   readonly environment: Pick<Environment, "monotonicMs">;
   readonly logger: Logger;

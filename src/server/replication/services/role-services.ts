@@ -59,18 +59,10 @@ export interface RoleServices {
 
   readonly membership: RoleMembership;
   readonly standing: OwnStanding;
-
-  /** null: the server behaves like one of Apache's, which knows no id of its ensemble. */
-  readonly identity: RoleIdentity | null;
-
-  /** null: the server behaves like one of Apache's, which keeps no secret for its sessions. */
-  readonly secret: RoleSecret | null;
-
-  /** null: the server compares histories by their zxids alone, as Apache's does. */
-  readonly history: RoleHistory | null;
-
-  /** null: the server behaves like one of Apache's, whose failover is too slow to need a floor. */
-  readonly floor: ExpiryFloor | null;
+  readonly identity: RoleIdentity;
+  readonly secret: RoleSecret;
+  readonly history: RoleHistory;
+  readonly floor: ExpiryFloor;
 
   readonly log: RoleLog;
   readonly storage: RoleStorage;
