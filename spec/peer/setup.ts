@@ -361,8 +361,13 @@ function mayHaveWrongLeader({ self, standings }: PeerContext): boolean {
  * The standings after a voter's FOLLOWERINFO or ACKEPOCH. Apache's servers are taken for witnesses
  * until their ACKEPOCH shows that they have no leader's history.
  */
-export function standingsAfter({ standings }: PeerContext, event: PeerEvent): Standings {
+export function standingsAfter(
+  { standings, epochAcked }: PeerContext,
+  event: PeerEvent,
+): Standings {
   if (event.type === "LEARNER_JOINED" && event.voter) {
+    // A FOLLOWERINFO from before a loss may arrive after the promise of the emptied server.
+    if (epochAcked.includes(event.from) && standings[event.from] === "empty") return standings;
     return { ...standings, [event.from]: event.standing };
   }
   if (event.type !== "EPOCH_ACKED" || standings[event.from] !== "member") return standings;
