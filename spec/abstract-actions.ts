@@ -36,6 +36,9 @@ type FailureAction = "leave" | "catchUpEpoch";
 /** Damaged files (spec/proof/repair.ts). */
 type RepairAction = "damage" | "raiseAlarm" | "withdrawAlarm" | "hearWitnesses" | "giveUpFiles";
 
+/** Emptied servers (spec/proof/lost-disk.ts). */
+type LostDiskAction = "loseDisk" | "dropPromise";
+
 /** Sessions and their leases (spec/proof/lease.ts). */
 type LeaseAction =
   "wait" | "follow" | "track" | "touch" | "expire" | "grantLease" | "renewLease" | "answer";
@@ -51,6 +54,7 @@ export type ActionName =
   | BroadcastAction
   | FailureAction
   | RepairAction
+  | LostDiskAction
   | LeaseAction
   | MoveAction;
 

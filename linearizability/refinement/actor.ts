@@ -57,8 +57,13 @@ export class Actor {
    * Like `take`, for a step that changes nothing. Only one of the action's guards applies to it.
    */
   expect<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>, guard: string): void {
+    if (!this.meets(name, args, guard)) this.#refuse(name, args, guard);
+  }
+
+  /** Whether this one guard of the action holds. */
+  meets<Name extends ActionName>(name: Name, args: ArgumentsOf<Name>, guard: string): boolean {
     const action: Action = PROTOCOL.actions[name];
-    if (!this.#state.evaluate(action.guards[guard]!, args)) this.#refuse(name, args, guard);
+    return this.#state.evaluate(action.guards[guard]!, args) as boolean;
   }
 
   #refuse(name: ActionName, args: Bindings, refusal: string): void {
@@ -109,8 +114,13 @@ export class Actor {
     this.#state.write(declaration, args, value);
   }
 
+  /** The ids of all servers of the run. */
+  get servers(): readonly number[] {
+    return this.#state.interpretation.domain("Server");
+  }
+
   /** The set of the servers for which `holds` is true, as a bit mask. */
   serversWhere(holds: (id: number) => boolean): number {
-    return setOf(this.#state.interpretation.domain("Server").filter(holds));
+    return setOf(this.servers.filter(holds));
   }
 }

@@ -70,6 +70,17 @@ export class DurableFiles implements Durable {
     return Number(this.#epochs.get("currentEpoch") ?? 0);
   }
 
+  /** Whether the disk has neither an epoch file nor a snapshot nor a log. */
+  get areGone(): boolean {
+    const names = (["snap", "log"] as const).flatMap((area) => [...this.#disk.files(area).keys()]);
+    return !names.some(
+      (name) =>
+        EPOCH_FILES.includes(name) ||
+        parseLogName({ name, size: 0 }) !== null ||
+        parseSnapshotName({ name, size: 0 }) !== null,
+    );
+  }
+
   /** Takes snapshots and logs as they are, with any damage; on request the epochs too. */
   readAnew({ withEpochs }: { readonly withEpochs: boolean }): void {
     this.#snapshots.clear();

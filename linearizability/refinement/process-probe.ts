@@ -19,6 +19,7 @@ import { ADLER_START, adler32 } from "../../src/server/persistence/adler32.ts";
 import type { LearnerHandler } from "../../src/server/replication/leader/learner-handler.ts";
 import type { PacketLink } from "../../src/server/replication/links/packet-link.ts";
 import { EMPTY, type Histories } from "./abstract-state/histories.ts";
+import { beginsAnew } from "./begins-anew.ts";
 import type { Configurations } from "./configurations.ts";
 import { ElectionMapping } from "./election-mapping.ts";
 import { before } from "./intercept.ts";
@@ -171,7 +172,7 @@ export class ProcessProbe {
     // A quorum has promised to follow this leader: discovery is complete.
     if (gains("epochAccepted")) {
       this.#useListedConfiguration();
-      zab.leads(e, peer.context.epochAcked, this.#tree);
+      zab.leads(e, peer.context.epochAcked, this.#tree, { beginsAnew: this.#beginsAnew() });
       theorems.led(claims, server.config.serverId, e);
     }
 
@@ -185,6 +186,15 @@ export class ProcessProbe {
     this.#servedEpoch = e;
     this.#shows(this.#tree);
     this.#leases.serves(e, { isLeader: peer.matches("leading") });
+  }
+
+  /** Whether this leader may do without the witnesses that the proof asks for. */
+  #beginsAnew(): boolean {
+    const { context } = this.#peer;
+
+    // After an edit of zoo.cfg, it asks the former voters, which the proof does not know.
+    const areMembersEdited = this.#listed !== null && this.#options.configurations.haveChanged;
+    return areMembersEdited || beginsAnew(context, context.epochAcked, this.#tree);
   }
 
   /** Tells the mapping on whose word a damaged server will give up its files. */

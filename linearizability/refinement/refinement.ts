@@ -43,11 +43,16 @@ interface Machine {
   readonly files: DurableFiles;
   /** Whether its disk may change in any way, until it next votes or follows. */
   isExempt: boolean;
+  /** Whether its files were changed from outside since its last process ended. */
+  hasOtherFiles: boolean;
 }
 
 export class Refinement {
   /** How often something has happened that the proof does not cover. */
   readonly leftOut = new Map<Uncovered, number>();
+
+  /** If the run has broken an assumption of the proof, which ends the check: "after …". */
+  endedBecause: string | null = null;
 
   readonly #options: RefinementOptions;
   readonly #ids: number[] = [];
@@ -100,6 +105,7 @@ export class Refinement {
 
     const id = server.config.serverId;
     const machine = this.#machines.get(id) ?? this.#add(id, disk);
+    this.inspectFiles(id);
 
     // The probe attaches itself to the server.
     new ProcessProbe({
@@ -124,16 +130,29 @@ export class Refinement {
   }
 
   /**
-   * Accepts the files of a stopped server as they are now. To be called after they were changed in
-   * a way that the server need not notice.
+   * Accepts the files that a stopped server has at its next start. To be called after they were
+   * changed in a way that the server need not notice.
    */
   acceptFiles(id: number): void {
     const machine = this.#machines.get(id);
+    if (machine !== undefined) machine.hasOtherFiles = true;
+  }
+
+  /** Looks at what has happened to the files of a server that has not read them yet. */
+  inspectFiles(id: number): void {
+    const machine = this.#machines.get(id);
     if (machine === undefined || this.#isStopped) return;
 
-    machine.isExempt = true;
-    machine.files.readAnew({ withEpochs: true });
-    machine.zab.assumeDisk(machine.files);
+    const { files, zab } = machine;
+    if (files.areGone && (machine.hasOtherFiles || files.acceptedEpoch > 0)) {
+      files.readAnew({ withEpochs: true });
+      zab.losesDisk();
+    } else if (machine.hasOtherFiles) {
+      machine.isExempt = true;
+      files.readAnew({ withEpochs: true });
+      zab.assumeDisk(files);
+    }
+    machine.hasOtherFiles = false;
   }
 
   /**
@@ -208,9 +227,12 @@ export class Refinement {
   #add(id: number, disk: ObservedDisk): Machine {
     const claims = this.#claimsOf(id);
     const actor = new Actor(id, this.#state, claims);
-    const zab = new ZabMapping(actor, this.#histories);
+    const zab = new ZabMapping(actor, this.#histories, (reason) => {
+      if (!this.#isStopped) this.endedBecause = `after ${reason}`;
+      this.stop();
+    });
     const files = new DurableFiles(disk, this.#histories, (zxid) => zab.historyAt(zxid));
-    const machine: Machine = { actor, zab, claims, files, isExempt: false };
+    const machine: Machine = { actor, zab, claims, files, isExempt: false, hasOtherFiles: false };
     this.#ids.push(id);
     this.#machines.set(id, machine);
 
@@ -220,7 +242,7 @@ export class Refinement {
     if (files.history !== EMPTY) zab.assumeCommitted(files.history);
 
     disk.changed = (area, name) => {
-      if (this.#isStopped) return;
+      if (this.#isStopped || machine.hasOtherFiles) return;
 
       const before = files.history;
       const cause = files.read(area, name);

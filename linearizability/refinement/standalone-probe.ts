@@ -84,7 +84,7 @@ export class StandaloneProbe {
     const e = ++record.epoch;
     const q = setOf([s]);
     actor.take("acceptEpoch", { s, e });
-    actor.take("win", { l: s, e, h, q });
+    actor.take("win", { l: s, e, h, q, w: q });
     actor.take("lead", { l: s, e, h });
     actor.take("enterEpoch", { s, e });
     actor.take("ackNewLeader", { s, e });

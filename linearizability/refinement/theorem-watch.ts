@@ -1,8 +1,8 @@
 /**
  * Evaluates two theorems of the proof during a simulated run: an epoch has one leader, and a leader
  * has everything that earlier epochs have committed. The refinement check otherwise tests only the
- * guards of actions, and those imply the theorems only if nobody empties a disk or edits the
- * members.
+ * guards of actions, and those imply the theorems only if nobody changes a server's files or edits
+ * the members.
  *
  * As in the proof, k and l are leaders, d and e are epochs, and h is a history.
  */

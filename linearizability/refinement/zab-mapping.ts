@@ -4,9 +4,9 @@
  * whole servers and the models of Zab alike. It chooses parameters, and decides nothing: only the
  * guards say whether a step is right.
  *
- * The parameters are named as in the proof: s is a server, l a leader, d and e are epochs, q is a
- * set of servers, and g and h are histories (numbers in `Histories`). A `tree` is the history that
- * a data tree has applied.
+ * The parameters are named as in the proof: s is a server, l a leader, d and e are epochs, q and w
+ * are sets of servers, and g and h are histories (numbers in `Histories`). A `tree` is the history
+ * that a data tree has applied.
  */
 import * as zab from "../../spec/proof/zab-state.ts";
 import { counterOf, epochOf, NO_EPOCH, NO_ZXID, type Zxid } from "../../spec/vocabulary.ts";
@@ -33,6 +33,16 @@ const UNKNOWN = -1;
 /** The action of each packet with which a leader begins to send its history. */
 const PLANS = { DIFF: "sendDiff", TRUNC: "sendTrunc", SNAP: "sendSnap" } as const;
 
+const ARE_WITNESSES = "those in w are in q, and are witnesses";
+const ENOUGH_WITNESSES = [
+  "the servers outside w are no quorum of the last configuration",
+  "the servers outside w are no quorum of the one before, unless the last one is committed",
+];
+
+/** How a run can leave the proof without a server's mistake. Each follows the word "after". */
+const WITHOUT_WITNESSES = "an ensemble began anew without witnesses";
+const FORGOTTEN_EPOCH = "an emptied server went back to an epoch that it had forgotten";
+
 export class ZabMapping {
   readonly #actor: Actor;
   readonly #histories: Histories;
@@ -40,7 +50,11 @@ export class ZabMapping {
   /** The id of this server. */
   readonly #s: number;
 
-  constructor(actor: Actor, histories: Histories) {
+  /** Ends the check of the run, because an assumption of the proof no longer holds. */
+  readonly #leaveProof: (reason: string) => void;
+
+  constructor(actor: Actor, histories: Histories, leaveProof: (reason: string) => void) {
+    this.#leaveProof = leaveProof;
     this.#actor = actor;
     this.#histories = histories;
     this.#s = actor.id;
@@ -67,9 +81,14 @@ export class ZabMapping {
     const actor = this.#actor;
     const s = this.#s;
 
-    if (acceptedEpoch !== actor.get(zab.acceptedEpoch, s)) {
-      actor.take("acceptEpoch", { s, e: acceptedEpoch });
+    // An emptied server may accept an epoch that it has forgotten, but must not synchronize in it.
+    const known = actor.get(zab.acceptedEpoch, s);
+    if (actor.is(zab.emptied, s) && acceptedEpoch < known) {
+      if (history !== EMPTY || currentEpoch > 0) this.#leaveProof(FORGOTTEN_EPOCH);
+      return;
     }
+
+    if (acceptedEpoch !== known) actor.take("acceptEpoch", { s, e: acceptedEpoch });
 
     if (currentEpoch === NO_EPOCH) {
       this.#historyChangedInRepair(history, cause);
@@ -144,6 +163,7 @@ export class ZabMapping {
     const s = this.#s;
     actor.assume(zab.acceptedEpoch, [s], acceptedEpoch);
     actor.assume(zab.currentEpoch, [s], Math.max(0, currentEpoch));
+    actor.assume(zab.emptied, [s], actor.is(zab.emptied, s) && currentEpoch <= 0);
     actor.assume(zab.repairing, [s], currentEpoch === NO_EPOCH);
     actor.assume(zab.alarmed, [s], currentEpoch === NO_EPOCH);
     actor.assume(zab.history, [s], history);
@@ -221,17 +241,71 @@ export class ZabMapping {
     return this.#actor.is(zab.repairing, this.#s);
   }
 
+  // --- A lost disk
+
+  /** All files of the stopped server are gone. */
+  losesDisk(): void {
+    const s = this.#s;
+    this.#actor.attempt("loseDisk", { s, d: this.#actor.get(zab.acceptedEpoch, s) });
+  }
+
+  /**
+   * The server makes a promise for e. If it is emptied, it may have accepted e or later epochs
+   * before the loss. It forgets as many of those as the proof allows, and accepts e anew if it can.
+   */
+  #forgetEpochsFrom(e: number): void {
+    const actor = this.#actor;
+    const s = this.#s;
+    const accepted = () => actor.get(zab.acceptedEpoch, s);
+    const isEmpty = actor.is(zab.emptied, s) && actor.get(zab.history, s) === EMPTY;
+    if (!isEmpty || this.#mayPromise(s, e)) return;
+
+    for (let epoch = accepted(); epoch >= e && epoch === accepted(); epoch--) {
+      for (const l of actor.servers) {
+        if (!this.#mayStillWin(l, epoch)) actor.attempt("dropPromise", { s, e: epoch, l });
+      }
+
+      const isForgotten = !actor.servers.some((l) => actor.is(zab.promised, s, epoch, l));
+      if (isForgotten) actor.attempt("loseDisk", { s, d: epoch - 1 });
+    }
+
+    actor.attempt("acceptEpoch", { s, e });
+  }
+
+  #mayStillWin(l: number, e: number): boolean {
+    return this.#actor.get(zab.acceptedEpoch, l) < e || this.#mayPromise(l, e);
+  }
+
+  /** Whether the protocol lets s promise e now. */
+  #mayPromise(s: number, e: number): boolean {
+    return this.#actor.get(zab.acceptedEpoch, s) === e && this.#actor.is(zab.mayPromise, s);
+  }
+
   // --- A follower
 
   /** The follower sends FOLLOWERINFO. */
   sendsInfo(l: number, acceptedEpoch: number): void {
-    this.#actor.take("connect", { s: this.#s, l, d: acceptedEpoch });
+    const actor = this.#actor;
+    const s = this.#s;
+    const d = actor.is(zab.emptied, s) ? actor.get(zab.acceptedEpoch, s) : acceptedEpoch;
+    actor.take("connect", { s, l, d });
   }
 
-  /** The follower sends ACKEPOCH. Returns false if the packet says that it is no promise. */
+  /** The follower sends ACKEPOCH. Returns false if the packet is no promise. */
   sendsAckEpoch(l: number, e: number, currentEpoch: number, lastZxid: Zxid): boolean {
     const actor = this.#actor;
     const s = this.#s;
+
+    let isPromise = currentEpoch !== NO_EPOCH;
+    if (actor.is(zab.emptied, s) && (isPromise || e < actor.get(zab.acceptedEpoch, s))) {
+      // Forgetting an epoch ends the abstract connection.
+      this.#forgetEpochsFrom(e);
+      actor.attempt("connect", { s, l, d: actor.get(zab.acceptedEpoch, s) });
+
+      // What the protocol does not let it send counts as lost, until a leader relies on it.
+      if (e < actor.get(zab.acceptedEpoch, s)) return false;
+      isPromise &&= this.#mayPromise(s, e);
+    }
 
     if (lastZxid === NO_ZXID) {
       // A server whose directory is empty has had no files to give up.
@@ -241,7 +315,6 @@ export class ZabMapping {
     }
 
     const h = this.historyAt(lastZxid);
-    const isPromise = currentEpoch !== NO_EPOCH;
     if (isPromise) actor.take("promise", { s, e, l, d: currentEpoch, h });
     actor.take("reportZxid", { s, e, h });
     return isPromise;
@@ -265,11 +338,54 @@ export class ZabMapping {
 
   // --- A leader
 
-  /** The leader completes discovery. `counted` are the followers whose promises it relies on. */
-  leads(e: number, counted: readonly number[], tree: number): void {
+  /**
+   * The leader completes discovery. `counted` are the followers whose promises it relies on.
+   * `beginsAnew` says that it needs no witnesses: its ensemble is new, or an operator has said so.
+   */
+  leads(
+    e: number,
+    counted: readonly number[],
+    tree: number,
+    { beginsAnew }: { readonly beginsAnew: boolean },
+  ): void {
+    const actor = this.#actor;
     const l = this.#s;
-    this.#actor.take("win", { l, e, h: tree, q: setOf([l, ...counted]) });
-    this.#actor.take("lead", { l, e, h: tree });
+    this.#forgetEpochsFrom(e);
+
+    // The promise of an emptied server may be one that the protocol has not let it make.
+    const hasPromised = (s: number) =>
+      s === l ? this.#mayPromise(l, e) : actor.is(zab.promised, s, e, l);
+    const present = [l, ...counted];
+    let valid = present.filter((s) => hasPromised(s) || !actor.is(zab.emptied, s));
+
+    // If it has promised both before and after the loss, the leader may have seen either promise.
+    if (!actor.can("win", this.#winWith(valid, e, tree))) {
+      valid = valid.filter(
+        (s) => !actor.is(zab.emptied, s) || actor.get(zab.reportedEpoch, s, e) === 0,
+      );
+    }
+
+    const args = this.#winWith(valid, e, tree);
+    const hasWitnesses = ENOUGH_WITNESSES.every((guard) => actor.meets("win", args, guard));
+    const hasLoss = present.some((s) => actor.is(zab.emptied, s));
+
+    if (!hasWitnesses && hasLoss && beginsAnew) {
+      this.#leaveProof(WITHOUT_WITNESSES);
+    } else if (valid.length < present.length && !actor.can("win", args)) {
+      for (const guard of ENOUGH_WITNESSES) actor.expect("win", args, guard);
+      this.#leaveProof(FORGOTTEN_EPOCH);
+    } else {
+      actor.take("win", args);
+      actor.take("lead", { l, e, h: tree });
+    }
+  }
+
+  /** The arguments of `win` with these servers, and with all witnesses among them. */
+  #winWith(servers: readonly number[], e: number, h: number) {
+    const args = { l: this.#s, e, h, q: setOf(servers) };
+    const isWitness = (s: number) =>
+      this.#actor.meets("win", { ...args, w: setOf([s]) }, ARE_WITNESSES);
+    return { ...args, w: setOf(servers.filter(isWitness)) };
   }
 
   /** The leader synchronizes s, which has h after a TRUNC or SNAP, or after all txns of a DIFF. */

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { DiskEffect, DiskInput } from "../../src/common/io/disk-io.ts";
 import { RecordedDisk } from "./recorded-disk.ts";
 
@@ -71,4 +71,15 @@ test.for(["log.1", "log.2"])("after an uncertain rename, a listing shows %s", (n
   done({ type: "disk.list", area: "log" }, { files: [{ name, size: 3 }] });
 
   expect([...disk.files("log").keys()]).toEqual([name]);
+});
+
+test("a listing without the epoch files shows that the disk was emptied", () => {
+  const { disk, done, content } = diskWithFile();
+  disk.emptied = vi.fn();
+  done({ ...write(0, "1"), area: "snap", file: "acceptedEpoch" });
+  disk.processEnded();
+  done({ type: "disk.list", area: "snap" }, { files: [] });
+
+  expect(disk.emptied).toHaveBeenCalledOnce();
+  expect(content()).toBeUndefined();
 });

@@ -22,6 +22,9 @@ const fileOf = (change: Change): string =>
 export class RecordedDisk implements ObservedDisk {
   changed: ObservedDisk["changed"] = null;
 
+  /** Is called when a listing shows that the disk was emptied from outside. */
+  emptied: (() => void) | null = null;
+
   readonly #files: Readonly<Record<DiskArea, Map<string, PagedBytes>>> = {
     log: new Map(),
     snap: new Map(),
@@ -84,6 +87,13 @@ export class RecordedDisk implements ObservedDisk {
 
       this.#uncertain.delete(change);
       if (!names.has(fileOf(change))) this.#apply(change);
+    }
+
+    // No server removes this file without a record of it.
+    if (this.#files[area].has("acceptedEpoch") && !names.has("acceptedEpoch")) {
+      for (const files of Object.values(this.#files)) files.clear();
+      this.#uncertain.clear();
+      this.emptied?.();
     }
   }
 

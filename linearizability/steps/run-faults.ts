@@ -6,7 +6,7 @@ import type { RunFolder } from "../history/run-folder.ts";
 import type { Cause } from "../server-rules/tolerated-errors.ts";
 
 /** The nemeses that change a server's files. Its recording does not show how. */
-const DAMAGES_FILES = /^(corrupt|wipe|bit-rot)/;
+const DAMAGES_FILES = /^(corrupt|bit-rot)/;
 
 /** This nemesis gives the servers their files before they first start. */
 const PREPARES_FILES = "zxid-end";
@@ -21,6 +21,7 @@ const USUAL_CAUSES: readonly Cause[] = [
 
 const CAUSES: readonly (readonly [nemesis: RegExp, cause: Cause])[] = [
   [DAMAGES_FILES, "damage"],
+  [/^wipe$/, "damage"],
   [/^fsync-error$/, "EIO"],
   [/^full-disk$/, "ENOSPC"],
   [/^unknown-peers$/, "stranger"],

@@ -118,6 +118,8 @@ class StepCheck {
       this.#stopRefinement(`after ${filesChanged.nemesis} changed the files of a server`);
     }
 
+    this.#unprovedBecause ??= this.#refinement.endedBecause;
+
     this.#running = step;
     this.steps++;
     if (this.#unprovedBecause === null) this.refinedSteps++;
@@ -145,6 +147,7 @@ class StepCheck {
     const disk = this.#disks.get(id) ?? new RecordedDisk();
     this.#disks.set(id, disk);
     disk.processEnded();
+    disk.emptied = () => this.#refinement.inspectFiles(id);
 
     for (const cause of this.#faults.causes) this.tolerance.record(id, cause, Infinity);
     this.#refinement.watch(server, disk, this.clock.zeroOf(header));

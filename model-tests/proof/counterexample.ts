@@ -21,7 +21,7 @@ import {
   claimsOf,
   closed,
   freeNames,
-  tuples,
+  guardsOf,
 } from "../../linearizability/refinement/abstract-state/terms.ts";
 import { type Action, and, not, type Protocol, type Statements } from "../../spec/proof/logic.ts";
 import { assert } from "../../src/common/assert.ts";
@@ -53,23 +53,30 @@ export function breaksInvariantWithout(
   invariants: Statements,
 ): boolean {
   const { [guard]: deleted, ...guards } = action.guards;
-  const weaker = { ...action, guards };
-  const params = Object.values(action.params);
+  const forbidden = { ...action, guards: { ...guards, [guard]: not(deleted!) } };
   const affected = Object.values(invariants)
     .filter((invariant) => affects(action, invariant))
     .map((invariant) => closed(invariant));
 
-  return states.some((state) => {
-    const { interpretation } = state;
-    return tuples(params.map(({ sort }) => interpretation.domain(sort))).some((values) => {
-      const args = Object.fromEntries(params.map(({ name }, at) => [name, values[at]!]));
-      if (state.evaluate(deleted!, args) || state.refusal(weaker, args) !== null) return false;
-
-      const after = new State(interpretation, state.cells);
-      after.take(weaker, args);
+  return states.some((state) =>
+    allowedArguments(state, forbidden).some((args) => {
+      const after = new State(state.interpretation, state.cells);
+      after.take(forbidden, args);
       return affected.some((invariant) => !after.evaluate(invariant));
-    });
-  });
+    }),
+  );
+}
+
+/** All arguments for which the guards hold. Each guard is evaluated as soon as it can be. */
+function allowedArguments(state: State, action: Action): Bindings[] {
+  let allowed: Bindings[] = [{}];
+  for (const [index, { name, sort }] of Object.values(action.params).entries()) {
+    const values = state.interpretation.domain(sort);
+    allowed = allowed
+      .flatMap((args) => values.map((value) => ({ ...args, [name]: value })))
+      .filter((args) => guardsOf(action)[index]!.every((guard) => state.evaluate(guard, args)));
+  }
+  return allowed;
 }
 
 export class Counterexamples {

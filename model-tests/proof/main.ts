@@ -7,8 +7,10 @@
  * a theorem, and that the induction fails without any one guard.
  */
 import { isDeepStrictEqual } from "node:util";
+import { EMPTY } from "../../linearizability/refinement/abstract-state/histories.ts";
 import {
   interpret,
+  isIn,
   smallStructure,
 } from "../../linearizability/refinement/abstract-state/interpretation.ts";
 import { State } from "../../linearizability/refinement/abstract-state/state.ts";
@@ -30,7 +32,18 @@ const actions: Actions = PROTOCOL.actions;
 const zabActions: Actions = ZAB_ACTIONS;
 
 /** Three servers and three epochs, for the tour and for counterexamples to the induction. */
-const interpretation = interpret(smallStructure([0, 1, 2]));
+const structure = smallStructure([0, 1, 2]);
+const interpretation = interpret(structure);
+
+/**
+ * The same, but s2 begins with twice the weight of the others. Among three equal voters, enough
+ * witnesses are always a quorum, so a leader would seem to need only the witnesses.
+ */
+const weighted = interpret({
+  ...structure,
+  isQuorumOf: (config, set) =>
+    structure.isQuorumOf(config, set) && (config !== EMPTY || isIn(2, set)),
+});
 
 /** The most random runs that are tried for one counterexample. They take about a minute. */
 const RUNS = 6000;
@@ -162,10 +175,12 @@ function isDeletedByMistake(action: ActionName, guard: string): boolean {
 /** Checks for each guard of every action that the induction fails without it. */
 async function checkGuards(solve: Solve): Promise<void> {
   const counterexamples = new Counterexamples(solve, PROTOCOL, interpretation);
-  const states = statesNearTour(interpretation);
+  const usualStates = statesNearTour(interpretation);
   const invariants = claimsOf(PROTOCOL, "invariants");
 
   for (const name of Object.keys(actions) as ActionName[]) {
+    const states = name === "win" ? [...usualStates, ...statesNearTour(weighted)] : usualStates;
+
     for (const guard of Object.keys(actions[name]!.guards)) {
       const weaker = withChanges(actions, [[name, guard]])[name]!;
 

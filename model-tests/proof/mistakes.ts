@@ -25,6 +25,9 @@ export interface Mistake {
 
 const IS_ON_DISK = "all that was sent before NEWLEADER is on the disk";
 const OF_PREVIOUS = "q is a quorum of the one before too, unless the last one is committed";
+const WITNESSES_OF_LAST = "the servers outside w are no quorum of the last configuration";
+const WITNESSES_OF_PREVIOUS =
+  "the servers outside w are no quorum of the one before, unless the last one is committed";
 
 /** By the name that `--why` takes. */
 export const MISTAKES: Readonly<Record<string, Mistake>> = {
@@ -71,13 +74,19 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
   },
   "lead-with-new-quorum": {
     about: "A server leads with a quorum of a configuration that is not committed",
-    changes: [["win", OF_PREVIOUS]],
+    changes: [
+      ["win", OF_PREVIOUS],
+      ["win", WITNESSES_OF_PREVIOUS],
+    ],
     breaks: "LeaderCompleteness",
     seed: 2019,
   },
   "lead-with-old-quorum": {
     about: "A server leads without a quorum of the last configuration that it has logged",
-    changes: [["win", "q is a quorum of the last configuration in the history"]],
+    changes: [
+      ["win", "q is a quorum of the last configuration in the history"],
+      ["win", WITNESSES_OF_LAST],
+    ],
     breaks: "LeaderCompleteness",
   },
   "commit-with-new-quorum": {
@@ -90,6 +99,22 @@ export const MISTAKES: Readonly<Record<string, Mistake>> = {
     changes: [["propose", "if it is a reconfig, the reconfig before it is committed"]],
     breaks: "NoTxnReturns",
     seed: 743,
+  },
+  "no-witnesses": {
+    about: "A server leads with any quorum, although a disk may have been lost",
+    changes: [
+      ["win", WITNESSES_OF_LAST],
+      ["win", WITNESSES_OF_PREVIOUS],
+    ],
+    breaks: "LeaderCompleteness",
+  },
+  "forgotten-epoch": {
+    about: "An emptied server goes back to an earlier epoch, which the proof assumes it does not",
+    changes: [
+      ["loseDisk", "no promise of s for an epoch after d can count"],
+      ["loseDisk", "s has joined no epoch after d"],
+    ],
+    breaks: "LeaderCompleteness",
   },
 };
 

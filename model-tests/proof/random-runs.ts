@@ -25,8 +25,12 @@ import {
   type Interpretation,
   State,
 } from "../../linearizability/refinement/abstract-state/state.ts";
-import { closed, freeNames } from "../../linearizability/refinement/abstract-state/terms.ts";
-import type { Action, Actions, Formula, Name, Statements } from "../../spec/proof/logic.ts";
+import {
+  closed,
+  freeNames,
+  guardsOf,
+} from "../../linearizability/refinement/abstract-state/terms.ts";
+import type { Actions, Formula, Name, Statements } from "../../spec/proof/logic.ts";
 import * as zab from "../../spec/proof/zab-state.ts";
 import { counterOf, epochOf, makeZxid } from "../../spec/vocabulary.ts";
 import { Random } from "../../src/testing/random.ts";
@@ -54,6 +58,8 @@ const RARE: Readonly<Record<string, number>> = {
   withdrawAlarm: 0.02,
   hearWitnesses: 0.3,
   catchUpEpoch: 0.03,
+  loseDisk: 0.005,
+  dropPromise: 0.02,
 };
 
 /**
@@ -76,6 +82,9 @@ const STALLS: readonly { readonly action?: string; readonly at?: "leader" | "fol
 
 /** The actions of repair.ts. Only some runs have them, because alarms leave few voters. */
 const OF_REPAIR = ["raiseAlarm", "withdrawAlarm", "hearWitnesses", "giveUpFiles", "askForTree"];
+
+/** The actions of lost-disk.ts, which only some other runs have. */
+const OF_LOST_DISK = ["loseDisk", "dropPromise"];
 
 interface Step {
   readonly name: string;
@@ -187,24 +196,6 @@ function describeRun(
   ];
 }
 
-/** The guards of an action, by the index of the last parameter that each of them reads. */
-const guardsByParam = new WeakMap<Action, Formula[][]>();
-
-function guardsOf(action: Action): Formula[][] {
-  if (!guardsByParam.has(action)) {
-    const params = Object.values(action.params);
-    const lastParamOf = (guard: Formula) =>
-      Math.max(0, ...freeNames(guard).map((name) => params.indexOf(name)));
-
-    const guards = Object.values(action.guards);
-    guardsByParam.set(
-      action,
-      params.map((_, index) => guards.filter((guard) => lastParamOf(guard) === index)),
-    );
-  }
-  return guardsByParam.get(action)!;
-}
-
 /** The leader that is tried for a while, and the servers that it can reach, with itself. */
 interface Term {
   readonly leader: number;
@@ -231,6 +222,7 @@ class RandomRun {
   readonly #random: Random;
   readonly #hasReconfigs: boolean;
   readonly #hasRepairs: boolean;
+  readonly #hasLostDisks: boolean;
 
   /** The leader of each term so far. */
   readonly #leaders: number[] = [];
@@ -244,6 +236,7 @@ class RandomRun {
     this.#random = new Random(seed);
     this.#hasReconfigs = seed % 2 === 1;
     this.#hasRepairs = seed % 4 === 2;
+    this.#hasLostDisks = seed % 8 === 0 || seed % 16 === 1;
     this.interpretation = interpret({
       servers: SERVERS,
       histories,
@@ -272,11 +265,12 @@ class RandomRun {
    */
   playTerm(number: number, mustStop: () => boolean): void {
     const random = this.#random;
-    const names = Object.keys(this.actions).filter(
-      (name) => this.#hasRepairs || !OF_REPAIR.includes(name),
-    );
+    const names = Object.keys(this.actions)
+      .filter((name) => this.#hasRepairs || !OF_REPAIR.includes(name))
+      .filter((name) => this.#hasLostDisks || !OF_LOST_DISK.includes(name));
     const term = this.#drawTerm(number, names);
 
+    if (this.#hasLostDisks && number > 1 && random.chance(0.5)) this.#attempt("loseDisk", term);
     for (const follower of term.servers.slice(1)) {
       this.#attempt("connect", { ...term, takers: new Map([["connect", [follower]]]) });
     }
@@ -317,10 +311,17 @@ class RandomRun {
       return stall.at === "leader" ? followers : [leader];
     };
 
+    // Now and then, a leader tries an epoch that another one has tried before. An emptied server
+    // may also meet a leader that is still in its old epoch.
+    const epoch = number > 1 && random.chance(0.1) ? number - 1 : number;
+    const goesOn =
+      this.#hasLostDisks &&
+      this.state.read(zab.leading.declaration, [leader]) &&
+      random.chance(0.3);
+
     return {
       leader,
-      // Now and then, a leader tries an epoch that another one has tried before.
-      epoch: number > 1 && random.chance(0.1) ? number - 1 : number,
+      epoch: goesOn ? Number(this.state.read(zab.acceptedEpoch.declaration, [leader])) : epoch,
       servers,
       takers: new Map(actions.map((action) => [action, takersOf(action)])),
       txns: random.pick([0, 1, 1, 1, 2, 2]),
@@ -363,6 +364,8 @@ class RandomRun {
     // A follower may deliver too, but a reader would wonder how the txns got there.
     if (name === "s" && action === "deliver") return [term.leader];
     if (name === "q" && action === "hearWitnesses") return random.shuffled(MAJORITIES);
+    if (name === "d" && action === "loseDisk") return EPOCHS;
+    if (name === "w") return SETS;
     if (name === "s") return random.shuffled(term.takers.get(action)!);
 
     if (name === "h" && action === "propose") return this.#nextProposal(term);

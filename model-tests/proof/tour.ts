@@ -4,7 +4,8 @@
  * no action is impossible.
  *
  * The parameters are named as in the proof: s is a server, l a leader, d and e are epochs, g and h
- * are histories, q is a set of servers, r a round of the election, x a session and t a time.
+ * are histories, q and w are sets of servers, r is a round of the election, x a session and t a
+ * time.
  */
 
 import { describeBindings } from "../../linearizability/refinement/abstract-state/describe.ts";
@@ -41,7 +42,7 @@ const discovery = (e: number, h: number): Step[] => [
   ["acceptEpoch", { s: 3, e }],
   ["promise", { s: 3, e, l: 2, d: e - 1, h }],
   ["reportZxid", { s: 3, e, h }],
-  ["win", { l: 2, e, h, q }],
+  ["win", { l: 2, e, h, q, w: q }],
   ["lead", { l: 2, e, h }],
 ];
 
@@ -141,6 +142,14 @@ const SURVIVAL: readonly Step[] = [
   ["forward", { s: 3, e: 2, c: ONE, g: ONE }],
   ["admit", { l: 2, e: 2, c: ONE, g: ONE, h: WRITE }],
   ["propose", { l: 2, e: 2, h: WRITE }],
+
+  // s3 loses its disk, and copies a txn before it has a currentEpoch again.
+  ["dropPromise", { s: 3, e: 2, l: 1 }],
+  ["loseDisk", { s: 3, d: 2 }],
+  ["connect", { s: 3, l: 2, d: 2 }],
+  ["reportZxid", { s: 3, e: 2, h: EMPTY }],
+  ["sendDiff", { l: 2, e: 2, s: 3, g: EMPTY, h: ONE }],
+  ["append", { s: 3, g: ONE, h: ONE }],
 ];
 
 const RUNS = [SURVIVAL, EXPIRY];

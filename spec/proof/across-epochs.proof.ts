@@ -17,6 +17,8 @@ import {
   EPOCH_AXIOMS,
   type Epoch,
   e,
+  empty,
+  epoch0,
   g,
   type History,
   h,
@@ -32,6 +34,7 @@ import {
   QUORUM_AXIOMS,
   quorumOf,
   s,
+  WITNESS_AXIOMS,
   ZXID_AXIOMS,
 } from "./axioms.ts";
 import {
@@ -57,6 +60,8 @@ import {
   GROWS,
   HAS_BEGUN,
   handovers,
+  hasWonIn,
+  IS_WITNESS,
   inheritance,
   leaders,
   promises,
@@ -64,6 +69,7 @@ import {
   succession,
   WINNERS_HISTORY,
   winners,
+  winnersWitnesses,
   zxids,
 } from "./within-epoch.proof.ts";
 import { isCommittedBefore } from "./zab.ts";
@@ -76,6 +82,7 @@ import {
   handedOver,
   hasAcked,
   hasCommitted,
+  hasItsFiles,
   history,
   initial,
   joined,
@@ -89,6 +96,7 @@ import {
   successor,
   syncEpoch,
   winQuorum,
+  winWitnesses,
   won,
 } from "./zab-state.ts";
 
@@ -133,7 +141,13 @@ const isKeptForServer = inEachBegun(
 /** Every leader between E and e has begun with H. */
 const isKeptUntilE = inEachBegun((epoch) => and(below(E, epoch), below(epoch, e)), beginsWithH);
 
-/** A server loses a txn that it has acknowledged only to a later leader that lacks it. */
+/** s has promised e to l, and has reported a currentEpoch. So it was not emptied at that time. */
+const hasReportedEpoch = and(promised(s, e, l), below(epoch0, reportedEpoch(s, e)));
+
+/**
+ * A server loses a txn that it has acknowledged only to a later leader that lacks it, or together
+ * with its files. It then has the txn again before it stores a currentEpoch.
+ */
 export const keeping = {
   uses: ABOUT_SERVERS,
   usesBeforeStep: [BEGINS_ONCE],
@@ -141,29 +155,29 @@ export const keeping = {
   invariants: {
     "a server keeps what it has acknowledged": given(
       isKeptForServer,
-      not(repairing(s)),
+      hasItsFiles(s),
       hasAcked(s, E, H),
     ).holds(prefix(H, history(s))),
     "a server keeps what its currentEpoch began with": given(
       isKeptForServer,
-      not(repairing(s)),
+      hasItsFiles(s),
       atMost(E, currentEpoch(s)),
       beginsWithH(currentEpoch(s)),
     ).holds(prefix(H, history(s))),
     "a promise reports what was acknowledged": given(
       isKeptUntilE,
-      promised(s, e, l),
+      hasReportedEpoch,
       below(E, e),
       hasAcked(s, E, H),
     ).holds(prefix(H, reportedHistory(s, e))),
     "a promise reports what its currentEpoch began with": given(
       isKeptUntilE,
-      promised(s, e, l),
+      hasReportedEpoch,
       atMost(E, reportedEpoch(s, e)),
       beginsWithH(reportedEpoch(s, e)),
     ).holds(prefix(H, reportedHistory(s, e))),
     "a promise reports the epochs that were joined": given(
-      promised(s, e, l),
+      hasReportedEpoch,
       below(E, e),
       joined(s, E),
     ).holds(atMost(E, reportedEpoch(s, e))),
@@ -179,6 +193,7 @@ const comparing = {
     PREFIX_AXIOMS,
     ZXID_AXIOMS,
     acks.invariants["an ack is for the history of its epoch"],
+    beginnings.invariants["epoch 0 stays empty"],
     HAS_BEGUN,
     proposals.invariants,
     epochFiles.invariants["a promise reports earlier epochs"],
@@ -189,11 +204,12 @@ const comparing = {
   ],
   fixes: [E, H],
   theorems: {
-    "a server that is not behind has what another has acknowledged": given(
+    "a server that is not behind has what a witness has acknowledged": given(
       isKeptUntilE,
       below(E, e),
       hasAcked(s, E, H),
       promised(s, e, l),
+      IS_WITNESS,
       promised(l, e, l),
       or(equal(s, l), notMoreRecent(reportOf(s, e), reportOf(l, e))),
     ).holds(prefix(H, WINNERS_HISTORY)),
@@ -202,7 +218,7 @@ const comparing = {
 
 /** c is a configuration in the history with which l has won e, and l has a quorum of it. */
 const isWinnersConfig = (config: History): Formula =>
-  and(isReconfig(config), prefix(config, WINNERS_HISTORY), quorumOf(config, winQuorum(l, e)));
+  and(isReconfig(config), prefix(config, WINNERS_HISTORY), hasWonIn(config));
 
 const PREVIOUS_IS_COMMITTED =
   inheritance.theorems["a winner's previous configuration is committed"];
@@ -210,9 +226,9 @@ const PREVIOUS_IS_COMMITTED =
 const LAST_CONFIG = configOf(WINNERS_HISTORY);
 
 /**
- * The heart of the proof. The winner's quorum meets a quorum of a committed configuration c. Either
- * c has decided all that was committed, or it has handed over to a later configuration. Then the
- * winner has that one too, has a quorum of it, and the same argument applies once more.
+ * The heart of the proof. The winner's witnesses meet each quorum of a committed configuration c.
+ * Either c has decided all that was committed, or it has handed over to a later configuration. Then
+ * the winner has that one too, has witnesses in it, and the same argument applies once more.
  */
 const completeness = {
   uses: [
@@ -222,7 +238,7 @@ const completeness = {
     PREFIX_AXIOMS["prefix is antisymmetric"],
     PREFIX_AXIOMS["two prefixes of a history are ordered"],
     CONFIGURATION_AXIOMS,
-    QUORUM_AXIOMS["two quorums of a configuration share a server"],
+    WITNESS_AXIOMS,
     promises.invariants["a winner has promised its own epoch"],
     promises.invariants["a winner has the promises of servers that are not ahead"],
     beginnings.invariants["an epoch that has begun has a winner"],
@@ -230,6 +246,7 @@ const completeness = {
     HAS_BEGUN,
     commits.invariants,
     winners.invariants,
+    winnersWitnesses.invariants,
     handovers.invariants,
     succession.theorems["a configuration that was replaced before e has handed over before e"],
     comparing.theorems,
@@ -237,9 +254,9 @@ const completeness = {
   ],
   inductionOver: e,
   theorems: {
-    "a winner has what one of its quorum has acknowledged, if that is committed": given(
+    "a winner has what one of its witnesses has acknowledged, if that is committed": given(
       won(l, e),
-      member(s, winQuorum(l, e)),
+      member(s, winWitnesses(l, e)),
       below(d, e),
       hasCommitted(d, h),
       hasAcked(s, d, h),
@@ -249,14 +266,14 @@ const completeness = {
       won(l, e),
       below(d, e),
       established(d),
-      quorumOf(configOf(committed(d)), winQuorum(l, e)),
+      hasWonIn(configOf(committed(d))),
     ).holds(prefix(committed(d), WINNERS_HISTORY)),
 
     "a winner has what its configuration has handed over to": given(
       won(l, e),
       below(d, e),
       handedOver(d, c),
-      quorumOf(c, winQuorum(l, e)),
+      hasWonIn(c),
     ).holds(prefix(successor(d, c), WINNERS_HISTORY)),
 
     "a winner has moved on from a configuration that was replaced": given(
@@ -326,7 +343,7 @@ const winnersQuorums = {
       prefix(c, WINNERS_HISTORY),
     ).holds(
       or(
-        quorumOf(c, winQuorum(l, e)),
+        hasWonIn(c),
         exists("History", (next) =>
           and(isWinnersConfig(next), prefix(c, next), isCommittedBefore(e, next)),
         ),
@@ -413,9 +430,12 @@ const dropping = {
 /** E is established, and H is a txn of an earlier epoch. */
 const isBeforeEstablished = and(established(E), isOlder);
 
+const HAS_TXN = not(equal(WINNERS_HISTORY, empty));
+
 /**
- * The winner's quorum meets the one that has established E. Or else the winner has a configuration
- * that was committed after E, and so has a txn of E or of a later epoch.
+ * The winner's witnesses meet the quorum that has established E. Or else the winner has a
+ * configuration that was committed after E, and so has a txn of E or of a later epoch. A winner
+ * without any txn cannot bring one back.
  */
 const nothingReturns = {
   uses: [
@@ -426,7 +446,8 @@ const nothingReturns = {
     ZXID_AXIOMS,
     CONFIGURATION_AXIOMS["configOf is a reconfig in the history"],
     CONFIGURATION_AXIOMS["no reconfig follows configOf"],
-    QUORUM_AXIOMS["two quorums of a configuration share a server"],
+    WITNESS_AXIOMS,
+    winnersWitnesses.invariants,
     promises.invariants["a winner has promised its own epoch"],
     promises.invariants["a winner has the promises of servers that are not ahead"],
     beginnings.invariants["an epoch that has begun has a winner"],
@@ -449,7 +470,8 @@ const nothingReturns = {
       established(E),
       below(E, e),
       won(l, e),
-      quorumOf(configOf(committed(E)), winQuorum(l, e)),
+      hasWonIn(configOf(committed(E))),
+      HAS_TXN,
     ).holds(atMost(E, reportedEpoch(l, e))),
 
     "a winner that has entered an epoch has no txn that it dropped": given(
@@ -483,6 +505,7 @@ const nothingReturns = {
       established(E),
       below(E, e),
       won(l, e),
+      HAS_TXN,
     ).holds(or(atMost(E, reportedEpoch(l, e)), atMost(E, lastEpoch(WINNERS_HISTORY)))),
 
     "a winner has no txn that an earlier epoch dropped": given(

@@ -58,6 +58,8 @@ export const c = named("History", "c");
 
 /** A set of servers, usually a quorum. */
 export const q = named("Servers", "q");
+/** The witnesses in a quorum. */
+export const w = named("Servers", "w");
 
 // A third epoch, a third history and a second set of servers, which only the axioms need.
 const f = named("Epoch", "f");
@@ -187,6 +189,9 @@ export const quorumOf = constant("quorumOf", [c, q], "Bool");
  */
 export const quorum = constant("quorum", [q], "Bool");
 
+/** The servers that are not in the set w are no quorum of the configuration c. */
+export const blocks = constant("blocks", [c, w], "Bool");
+
 /** The set of all servers. */
 export const everybody = constant("everybody", [], "Servers")();
 
@@ -212,6 +217,14 @@ export const QUORUM_AXIOMS = {
   "two quorums of a configuration share a server": given(quorumOf(c, p), quorumOf(c, q)).holds(
     some(p, (server) => member(server, q)),
   ),
+};
+
+/** This follows from the meaning of `blocks`, because a quorum with more servers is a quorum. */
+export const WITNESS_AXIOMS = {
+  "a set that blocks a configuration has a server of each quorum": given(
+    blocks(c, w),
+    quorumOf(c, q),
+  ).holds(some(q, (server) => member(server, w))),
 };
 
 // --- The phases of a learner's connection to its leader

@@ -58,6 +58,7 @@ import {
 import { and, equal, given, type Lemma, minus, not, notAfter, or } from "./logic.ts";
 import {
   BEGINS_ONCE,
+  beginnings,
   GROWS,
   HAS_BEGUN,
   leaders,
@@ -65,6 +66,7 @@ import {
   proposals,
   reconfigs,
   winners,
+  zxids,
 } from "./within-epoch.proof.ts";
 import { droppedTxns } from "./zab.proof.ts";
 import {
@@ -85,12 +87,14 @@ const deposed = {
   uses: [
     EPOCH_AXIOMS,
     CONFIGURATION_AXIOMS["configOf is a reconfig in the history"],
-    QUORUM_AXIOMS,
+    QUORUM_AXIOMS["there is a quorum"],
+    QUORUM_AXIOMS["the empty history names the first configuration"],
     promises.invariants,
-    proposals.invariants,
+    beginnings.invariants["an epoch that has begun has a winner"],
+    proposals.invariants["a reported history consists of proposals"],
+    zxids.theorems["the txns before a proposal are proposals"],
     reconfigs.invariants["a reconfig is recorded"],
     winners.invariants,
-    PREFIX_AXIOMS["prefix is transitive"],
   ],
   invariants: {
     "an epoch begins with a quorum": or(reconfigured, quorum(leadQuorum(e))),

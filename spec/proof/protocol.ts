@@ -15,6 +15,7 @@ import {
   PHASE_AXIOMS,
   PREFIX_AXIOMS,
   QUORUM_AXIOMS,
+  WITNESS_AXIOMS,
   ZXID_AXIOMS,
 } from "./axioms.ts";
 import { ELECTION_ACTIONS, ELECTION_PROOF } from "./election.ts";
@@ -49,6 +50,7 @@ export const PROTOCOL = {
     ...CONFIGURATION_AXIOMS,
     ...PHASE_AXIOMS,
     ...QUORUM_AXIOMS,
+    ...WITNESS_AXIOMS,
     ...LEASE_AXIOMS,
     ...MOVE_AXIOMS,
   },

@@ -20,10 +20,18 @@ import {
   type Server,
   some,
 } from "./axioms.ts";
-import { and, exists, type Formula, given, type Lemma, named, not, or } from "./logic.ts";
+import { and, exists, type Formula, forAll, given, type Lemma, named, not, or } from "./logic.ts";
 import { alarms, commits, GROWS, leaders, proposals, reconfigs } from "./within-epoch.proof.ts";
 import { nothingIsLost } from "./zab.proof.ts";
-import { alarmed, delivered, history, reconfigured, repairing, witnesses } from "./zab-state.ts";
+import {
+  alarmed,
+  delivered,
+  emptied,
+  history,
+  reconfigured,
+  repairing,
+  witnesses,
+} from "./zab-state.ts";
 
 /** One arbitrary set of servers, which stays the same throughout the induction. */
 const Q = named("Servers", "Q");
@@ -67,10 +75,13 @@ const lastCopy = {
      * given up its files. That server's files may be damaged: nobody can know that a witness stays
      * whole. So alarms and repairs alone lose nothing, and real damage may. This is proved for an
      * ensemble that keeps its configuration, because a damaged server may not know the latest one.
+     * It holds whenever all servers that have lost a disk have synchronized again.
      */
-    LastCopyIsKept: given(delivered(e, h), not(reconfigured)).holds(
-      exists("Server", (server) => prefix(h, history(server))),
-    ),
+    LastCopyIsKept: given(
+      delivered(e, h),
+      not(reconfigured),
+      forAll("Server", (server) => not(emptied(server))),
+    ).holds(exists("Server", (server) => prefix(h, history(server)))),
   },
 } satisfies Lemma;
 

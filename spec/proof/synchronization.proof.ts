@@ -21,6 +21,7 @@ import {
 import { and, equal, given, type Lemma, not } from "./logic.ts";
 import {
   BEGINS_ONCE,
+  beginnings,
   connections,
   epochFiles,
   GROWS,
@@ -50,6 +51,7 @@ const snapshots = {
     PREFIX_AXIOMS,
     PHASE_AXIOMS,
     promises.invariants["an epoch that may be promised has not been followed"],
+    beginnings.invariants["epoch 0 stays empty"],
     leaders.invariants,
     connections.invariants,
   ],

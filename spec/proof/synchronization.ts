@@ -58,6 +58,7 @@ import {
   alarmed,
   currentEpoch,
   damaged,
+  emptied,
   epochInInfo,
   history,
   historyInAck,
@@ -250,11 +251,12 @@ export const SYNCHRONIZATION_ACTIONS = {
   // If the history were not on the disk first, a crash could leave a new currentEpoch beside an old
   // history, which would then win an election and lose committed txns (ZOOKEEPER-4643).
   enterEpoch: {
-    about: "s writes e into currentEpoch, which also ends a repair (f.2.1).",
+    about: "s writes e into currentEpoch, which ends a repair, and makes s a witness (f.2.1).",
     params: { s, e },
     guards: CATCHING_UP,
     effects: [
       set(currentEpoch(s), e),
+      set(emptied(s), FALSE),
       set(repairing(s), FALSE),
       set(alarmed(s), and(alarmed(s), or(not(repairing(s)), damaged(s)))),
     ],

@@ -23,6 +23,7 @@ import {
   APPEND_AXIOMS,
   atMost,
   below,
+  blocks,
   CONFIGURATION_AXIOMS,
   c,
   configOf,
@@ -31,6 +32,7 @@ import {
   empty,
   epoch0,
   g,
+  type History,
   h,
   isReconfig,
   k,
@@ -47,7 +49,7 @@ import {
   ZXID_AXIOMS,
   zxidAtMost,
 } from "./axioms.ts";
-import { and, equal, exists, given, type Lemma, not, or } from "./logic.ts";
+import { and, equal, exists, type Formula, given, type Lemma, not, or } from "./logic.ts";
 import { isCommittedBefore } from "./zab.ts";
 import {
   acceptedEpoch,
@@ -60,6 +62,7 @@ import {
   currentEpoch,
   damaged,
   delivered,
+  emptied,
   established,
   handedOver,
   handoverQuorum,
@@ -69,10 +72,12 @@ import {
   historyInAck,
   initial,
   isIn,
+  isWitness,
   joined,
   lastCommitted,
   lastProposed,
   leading,
+  leadQuorum,
   mayLead,
   mayPromise,
   notMoreRecent,
@@ -89,6 +94,7 @@ import {
   successor,
   syncEpoch,
   winQuorum,
+  winWitnesses,
   won,
 } from "./zab-state.ts";
 
@@ -137,6 +143,7 @@ export const beginnings = {
         and(
           won(winner, e),
           equal(initial(e), reportedHistory(winner, e)),
+          equal(leadQuorum(e), winQuorum(winner, e)),
           not(and(mayLead(winner), equal(acceptedEpoch(winner), e))),
         ),
       ),
@@ -169,12 +176,15 @@ export const leaders = {
 
 export const GROWS = leaders.invariants["a leader's history only grows"];
 
-/** A server with an alarm has no vote, and a server without one has the files that it wrote. */
+/** A server that lacks the files that it wrote has an alarm, or else has no currentEpoch. */
 export const alarms = {
   uses: [],
   invariants: {
     "a server without whole files has an alarm": given(or(damaged(s), repairing(s))).holds(
       alarmed(s),
+    ),
+    "an emptied server has no currentEpoch": given(emptied(s)).holds(
+      equal(currentEpoch(s), epoch0),
     ),
   },
 } satisfies Lemma;
@@ -306,7 +316,10 @@ export const epochFiles = {
       atMost(lastEpoch(history(s)), syncEpoch(s)),
     ),
     "currentEpoch has begun": begun(currentEpoch(s)),
-    "currentEpoch is not behind an ack": given(joined(s, e)).holds(atMost(e, currentEpoch(s))),
+    "currentEpoch is not behind an ack": given(joined(s, e)).holds(
+      atMost(e, syncEpoch(s)),
+      or(emptied(s), atMost(e, currentEpoch(s))),
+    ),
     "a promise reports earlier epochs": given(promised(s, e, l)).holds(
       begun(reportedEpoch(s, e)),
       below(reportedEpoch(s, e), e),
@@ -390,17 +403,35 @@ export const reconfigs = {
 /** The history with which l has won e. */
 export const WINNERS_HISTORY = reportedHistory(l, e);
 
+/** l has won e with a quorum of this configuration, and with a witness in each of its quorums. */
+export const hasWonIn = (config: History): Formula =>
+  and(quorumOf(config, winQuorum(l, e)), blocks(config, winWitnesses(l, e)));
+
+/** l may rely on the promise of s for e. */
+export const IS_WITNESS = isWitness(s, reportedEpoch(s, e), WINNERS_HISTORY);
+
 /** A winner has a quorum of its last configuration, and of the last one that it knows committed. */
 export const winners = {
-  uses: [PREFIX_AXIOMS, promises.invariants, leaders.invariants, HAS_BEGUN],
+  uses: [EPOCH_AXIOMS, PREFIX_AXIOMS, promises.invariants, leaders.invariants, HAS_BEGUN],
   usesBeforeStep: [BEGINS_ONCE],
   invariants: {
     "a winner has both quorums": given(won(l, e)).holds(
-      quorumOf(configOf(WINNERS_HISTORY), winQuorum(l, e)),
+      hasWonIn(configOf(WINNERS_HISTORY)),
       or(
-        quorumOf(previousConfigOf(WINNERS_HISTORY), winQuorum(l, e)),
+        hasWonIn(previousConfigOf(WINNERS_HISTORY)),
         isCommittedBefore(e, configOf(WINNERS_HISTORY)),
       ),
+    ),
+  },
+} satisfies Lemma;
+
+/** A witness has promised e, so it acknowledges nothing more in earlier epochs. */
+export const winnersWitnesses = {
+  uses: [EPOCH_AXIOMS, PREFIX_AXIOMS, promises.invariants],
+  invariants: {
+    "a witness stays one": given(won(l, e), member(s, winWitnesses(l, e))).holds(
+      member(s, winQuorum(l, e)),
+      IS_WITNESS,
     ),
   },
 } satisfies Lemma;
@@ -562,6 +593,7 @@ export const WITHIN_EPOCH_PROOF = [
   commits,
   reconfigs,
   winners,
+  winnersWitnesses,
   handovers,
   inheritance,
   replacements,

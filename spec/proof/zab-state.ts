@@ -1,7 +1,7 @@
 /**
  * The state of the abstract protocol: what each server has on its disk and in its memory, and the
- * messages that were sent. zab.ts, synchronization.ts and repair.ts have the actions that change
- * it.
+ * messages that were sent. zab.ts, synchronization.ts, repair.ts and lost-disk.ts have the actions
+ * that change it.
  *
  * `variable(name, parameters, initial value)` declares a part of the state. The logical variables:
  * s is a server, l a leader, e an epoch, c a configuration, and h a history. A history also
@@ -28,11 +28,11 @@ import {
   s,
   zxidAtMost,
 } from "./axioms.ts";
-import { and, equal, FALSE, type Formula, not, or, variable } from "./logic.ts";
+import { and, equal, FALSE, type Formula, forAll, given, not, or, set, variable } from "./logic.ts";
 
 // --- On the disk of s
 
-/** The newest epoch that s has promised to follow. */
+/** The newest epoch that s has promised to follow. lost-disk.ts says what it is after a loss. */
 export const acceptedEpoch = variable("acceptedEpoch", [s], epoch0);
 
 /** The newest epoch whose leader's history s has stored. */
@@ -49,6 +49,9 @@ export const damaged = variable("damaged", [s], FALSE);
 
 /** s has given up its files, and has not stored a leader's history since. */
 export const repairing = variable("repairing", [s], FALSE);
+
+/** s has lost its disk, and has not stored a currentEpoch since. So its currentEpoch is 0. */
+export const emptied = variable("emptied", [s], FALSE);
 
 // --- In the memory of s
 
@@ -68,7 +71,10 @@ export const lastCommitted = variable("lastCommitted", [s], empty);
 /** s believes that its files are damaged, rightly or not. It then has no vote. */
 export const alarmed = variable("alarmed", [s], FALSE);
 
-/** The servers that s has heard from since its alarm, while they had no alarm themselves. */
+/**
+ * The servers that s has heard from since its alarm, while they had no alarm themselves. They have
+ * nothing to do with the witnesses of a leader.
+ */
 export const witnesses = variable("witnesses", [s], nobody);
 
 // --- What the leader of e has sent. Epoch 0 has no leader, and has the empty history.
@@ -124,7 +130,7 @@ export const offered = variable("offered", [s], empty);
 /** The place in the leader's stream of txns after which the next txn for the log of s comes. */
 export const position = variable("position", [s], empty);
 
-// --- Records for the proof, which no guard reads
+// --- Records for the proof, which no server reads
 
 /** Some leader has proposed the last txn of h. */
 export const broadcast = variable("broadcast", [h], equal(h, empty));
@@ -132,9 +138,10 @@ export const broadcast = variable("broadcast", [h], equal(h, empty));
 /** Some leader has proposed a reconfig. */
 export const reconfigured = variable("reconfigured", [], FALSE)();
 
-/** l has won e, with the promises of the servers `winQuorum`. */
+/** l has won e, with the promises of the servers `winQuorum`, among them `winWitnesses`. */
 export const won = variable("won", [l, e], FALSE);
 export const winQuorum = variable("winQuorum", [l, e], everybody);
+export const winWitnesses = variable("winWitnesses", [l, e], everybody);
 
 /** The servers whose promises began e. */
 export const leadQuorum = variable("leadQuorum", [e], everybody);
@@ -174,9 +181,36 @@ export const reportOf = (server: Server, epoch: Epoch): Recency => [
 export const notMoreRecent = ([epochA, historyA]: Recency, [epochB, historyB]: Recency): Formula =>
   or(below(epochA, epochB), and(equal(epochA, epochB), zxidAtMost(historyA, historyB)));
 
+/** The server has neither given up its files nor lost them, or has synchronized since. */
+export const hasItsFiles = (server: Server): Formula =>
+  and(not(repairing(server)), not(emptied(server)));
+
 /** The server's acks in this epoch include the txn. */
 export const hasAcked = (server: Server, epoch: Epoch, txn: History): Formula =>
   and(joined(server, epoch), prefix(txn, acked(server, epoch)));
+
+/**
+ * The leader of e, whose history is `start`, may rely on a server that has reported `reported` as
+ * its currentEpoch. A real leader can see only the first case. The other two show when it does no
+ * harm to begin without witnesses, as a new ensemble does.
+ */
+export const isWitness = (server: Server, reported: Epoch, start: History): Formula =>
+  or(
+    below(epoch0, reported),
+
+    // The server is new, so it cannot have forgotten anything.
+    inEachEarlier((epoch) => given(joined(server, epoch)).holds(equal(epoch, epoch0))),
+
+    // The ensemble begins without a txn, and the server has never acknowledged one.
+    and(
+      equal(start, empty),
+      inEachEarlier((epoch) => equal(acked(server, epoch), empty)),
+    ),
+  );
+
+/** The formula holds for each epoch before e. */
+const inEachEarlier = (holds: (epoch: Epoch) => Formula): Formula =>
+  forAll("Epoch", (epoch) => given(below(epoch, e)).holds(holds(epoch)));
 
 /** The leader of this epoch has committed the txn. */
 export const hasCommitted = (epoch: Epoch, txn: History): Formula =>
@@ -186,8 +220,16 @@ export const hasCommitted = (epoch: Epoch, txn: History): Formula =>
 export const isIn = (...phases: (keyof typeof PHASES)[]): Formula =>
   or(...phases.map((name) => equal(phase(s), PHASES[name])));
 
-// --- Guards that actions in several files share
+// --- Guards and effects that actions in several files share
 
 export const LEADS = { "l leads e": and(leading(l), equal(acceptedEpoch(l), e)) };
 export const ACCEPTED = { "e is the acceptedEpoch on the disk": equal(acceptedEpoch(s), e) };
 export const NO_ALARM = { "s trusts its files": not(alarmed(s)) };
+
+export const LOSES_ROLE = [
+  set(mayPromise(s), FALSE),
+  set(mayLead(s), FALSE),
+  set(leading(s), FALSE),
+  set(lastProposed(s), empty),
+  set(lastCommitted(s), empty),
+];

@@ -35,10 +35,11 @@ import {
   committed,
   damaged,
   delivered,
+  emptied,
   established,
+  hasItsFiles,
   history,
   initial,
-  repairing,
 } from "./zab-state.ts";
 
 const IS_COMMITTED = leaders.invariants["what is delivered is committed"];
@@ -55,23 +56,24 @@ export const nothingIsLost = {
     BEGINS_WITH_ALL,
   ],
   theorems: {
-    /** Every later leader begins with an acknowledged write, however many servers are damaged. */
+    /** Every later leader begins with an acknowledged write, whatever happens to the disks. */
     LeaderCompleteness: given(delivered(d, h), begun(e), below(d, e)).holds(prefix(h, initial(e))),
 
     "those that have committed a txn keep it, until they give up their files": given(
       delivered(e, h),
       member(s, commitQuorum(e)),
-      not(repairing(s)),
+      hasItsFiles(s),
     ).holds(prefix(h, history(s))),
 
     /**
-     * At every moment, each quorum of servers that may vote has an acknowledged write on a disk
-     * that is not damaged. The configuration is the last one that the write's epoch has committed.
+     * At every moment, each quorum of servers that are neither alarmed nor emptied has an
+     * acknowledged write on a disk that is not damaged. The configuration is the last one that the
+     * write's epoch has committed.
      */
     Durability: given(
       delivered(e, h),
       quorumOf(configOf(committed(e)), q),
-      each(q, (server) => not(alarmed(server))),
+      each(q, (server) => not(or(alarmed(server), emptied(server)))),
     ).holds(some(q, (server) => and(not(damaged(server)), prefix(h, history(server))))),
   },
 } satisfies Lemma;

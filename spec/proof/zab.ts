@@ -1,13 +1,13 @@
 /**
  * Zab as Zoetrope runs it, with reconfiguration, written as a state machine in first-order logic.
  * This file has discovery, broadcast and recovery. synchronization.ts has the phase between the
- * first two, repair.ts has damaged files, and zab-state.ts declares the state. Step numbers such as
- * f.1.2 are those of "Zab: High-performance broadcast for primary-backup systems" (DSN 2011).
- * docs/proof-argument.md tells the argument of the proof.
+ * first two, repair.ts has damaged files, lost-disk.ts has emptied servers, and zab-state.ts
+ * declares the state. Step numbers such as f.1.2 are those of "Zab: High-performance broadcast for
+ * primary-backup systems" (DSN 2011). docs/proof-argument.md tells the argument of the proof.
  *
  * An action can happen for any values of its `params` for which all its `guards` hold, and then has
  * all its `effects` at once. The logical variables: s is a server, l a leader, d and e are epochs,
- * q is a set of servers, and h is a history. A history also stands for its last txn, so
+ * q and w are sets of servers, and h is a history. A history also stands for its last txn, so
  * `prefix(txn, h)` says that h has the txn.
  *
  * Every write to a disk is an action of its own, and a server can crash between any two actions.
@@ -19,17 +19,18 @@
 import {
   atMost,
   below,
+  blocks,
   configOf,
   d,
   type Epoch,
   e,
   each,
-  empty,
   type History,
   h,
   isReconfig,
   l,
   lastEpoch,
+  member,
   oneMore,
   PHASES,
   prefix,
@@ -37,6 +38,7 @@ import {
   q,
   quorumOf,
   s,
+  w,
   zxidAtMost,
 } from "./axioms.ts";
 import {
@@ -53,6 +55,7 @@ import {
   set,
   TRUE,
 } from "./logic.ts";
+import { LOST_DISK_ACTIONS } from "./lost-disk.ts";
 import { REPAIR_ACTIONS } from "./repair.ts";
 import { SYNCHRONIZATION_ACTIONS } from "./synchronization.ts";
 import {
@@ -66,6 +69,7 @@ import {
   committed,
   currentEpoch,
   delivered,
+  emptied,
   established,
   handedOver,
   handoverQuorum,
@@ -73,8 +77,10 @@ import {
   history,
   initial,
   isIn,
+  isWitness,
   joined,
   LEADS,
+  LOSES_ROLE,
   lastCommitted,
   lastProposed,
   leading,
@@ -96,6 +102,7 @@ import {
   successor,
   syncEpoch,
   winQuorum,
+  winWitnesses,
   won,
 } from "./zab-state.ts";
 
@@ -158,11 +165,12 @@ export const ZAB_ACTIONS = {
     ],
   },
 
-  // The quorum shares a server with each quorum that has committed something. So a leader that is
-  // behind none of them has all that was committed.
+  // Each quorum that has committed something has a server among the witnesses w, and a witness has
+  // not forgotten what it acknowledged. So a leader that is behind none of them has all that was
+  // committed. As long as no disk is lost, w can be all of q.
   win: {
     about: "l has the promises of q for e, and finds its history h behind none of theirs (ℓ.1.2).",
-    params: { l, e, h, q },
+    params: { l, e, h, q, w },
     guards: {
       "e is the acceptedEpoch on the disk": equal(acceptedEpoch(l), e),
       "l has only now accepted e": mayPromise(l),
@@ -175,6 +183,17 @@ export const ZAB_ACTIONS = {
       "none of them has reported a more recent history": each(q, (other) =>
         or(equal(other, l), notMoreRecent(reportOf(other, e), recencyOf(l))),
       ),
+      "those in w are in q, and are witnesses": each(w, (server) =>
+        and(
+          member(server, q),
+          isWitness(server, ifElse(equal(server, l), currentEpoch(l), reportedEpoch(server, e)), h),
+        ),
+      ),
+      "the servers outside w are no quorum of the last configuration": blocks(configOf(h), w),
+      "the servers outside w are no quorum of the one before, unless the last one is committed": or(
+        blocks(previousConfigOf(h), w),
+        isCommittedBefore(e, configOf(h)),
+      ),
     },
     effects: [
       // The leader's own promise.
@@ -186,6 +205,7 @@ export const ZAB_ACTIONS = {
       set(mayLead(l), TRUE),
       set(won(l, e), TRUE),
       set(winQuorum(l, e), q),
+      set(winWitnesses(l, e), w),
     ],
   },
 
@@ -316,13 +336,7 @@ export const ZAB_ACTIONS = {
     about: "s crashes or gives up its role.",
     params: { s },
     guards: {},
-    effects: [
-      set(mayPromise(s), FALSE),
-      set(mayLead(s), FALSE),
-      set(leading(s), FALSE),
-      set(lastProposed(s), empty),
-      set(lastCommitted(s), empty),
-    ],
+    effects: LOSES_ROLE,
   },
 
   // Txns of an epoch exist only once it is established, so a server that has one has that epoch's
@@ -338,9 +352,13 @@ export const ZAB_ACTIONS = {
         below(currentEpoch(s), e),
         atMost(e, acceptedEpoch(s)),
       ),
+      // It would become a witness with only a part of what it has acknowledged. A server cannot
+      // tell whether it was emptied, so it never raises a currentEpoch of 0.
+      "s has stored a currentEpoch since it last lost its disk": not(emptied(s)),
     },
     effects: [set(currentEpoch(s), e)],
   },
 
   ...REPAIR_ACTIONS,
+  ...LOST_DISK_ACTIONS,
 } satisfies Actions;

@@ -117,6 +117,7 @@ export function interpret(structure: FiniteStructure): Interpretation {
         configOf(h) === EMPTY ? EMPTY : configOf(histories.parentOf(configOf(h))),
       member: isIn,
       quorumOf: (c, q) => structure.isQuorumOf(configOf(c), q),
+      blocks: (c, w) => !structure.isQuorumOf(configOf(c), ~w),
       quorum: (q) => structure.isQuorum?.(q) ?? structure.isQuorumOf(EMPTY, q),
       nobody: () => setOf([]),
       ...Object.fromEntries(PHASE_NAMES.map((name, index) => [name, () => index])),

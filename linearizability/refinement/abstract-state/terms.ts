@@ -80,6 +80,24 @@ export function affects({ effects }: Action, formula: Formula): boolean {
   return effects.some(({ target }) => read.includes(target.of));
 }
 
+const guardsByParam = new WeakMap<Action, Formula[][]>();
+
+/** The guards of an action, by the index of the last parameter that each of them reads. */
+export function guardsOf(action: Action): Formula[][] {
+  if (!guardsByParam.has(action)) {
+    const params = Object.values(action.params);
+    const lastParamOf = (guard: Formula) =>
+      Math.max(0, ...freeNames(guard).map((name) => params.indexOf(name)));
+
+    const guards = Object.values(action.guards);
+    guardsByParam.set(
+      action,
+      params.map((_, index) => guards.filter((guard) => lastParamOf(guard) === index)),
+    );
+  }
+  return guardsByParam.get(action)!;
+}
+
 /** All lists with one value from each domain. */
 export function tuples<T>(domains: readonly (readonly T[])[]): T[][] {
   return domains.reduce<T[][]>(

@@ -20,6 +20,7 @@ import {
 } from "../../../linearizability/refinement/abstract-state/state.ts";
 import { declarationsIn } from "../../../linearizability/refinement/abstract-state/terms.ts";
 import { Actor } from "../../../linearizability/refinement/actor.ts";
+import { beginsAnew } from "../../../linearizability/refinement/begins-anew.ts";
 import { ZabMapping } from "../../../linearizability/refinement/zab-mapping.ts";
 import { type History, lastZxid } from "../../../spec/invariants/zab-view.ts";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -43,8 +44,13 @@ const READ_BY_GUARDS = declarationsIn(
   Object.values(ZAB_ACTIONS).flatMap(({ guards }) => Object.values(guards)),
 );
 
-/** The values of the abstract protocol's variables; after a wrong step, its description instead. */
+/**
+ * The values of the abstract protocol's variables. After a wrong step it is that step's description
+ * instead, and UNPROVED on a path that has broken an assumption of the proof.
+ */
 type Abstract = readonly Cell[] | string;
+const UNPROVED = "";
+
 type Call = (mapping: ZabMapping) => unknown;
 
 const VARIABLE_NUMBERS = new Map(READ_BY_GUARDS.map((variable, index) => [variable, index]));
@@ -101,6 +107,7 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
       return isInPhase("truncating", "installing", "catchingUp", "following");
     case zab.snapshot.declaration:
     case zab.witnesses.declaration:
+    case zab.won.declaration:
       return false;
     case zab.initial.declaration:
       // The only argument of this variable is its epoch.
@@ -114,20 +121,29 @@ function mayBeRead(state: State, [variable, [s = 0, e = 0, l = 0], value]: Cell)
   }
 }
 
+/** Whether the value tells the guards what an emptied server has forgotten. */
+function bindsEmptiedServer(state: State, [variable, [, e = 0, l = 0]]: Cell): boolean {
+  if (variable === zab.promised.declaration)
+    return Boolean(state.read(zab.won.declaration, [l, e]));
+  return [zab.won, zab.joined, zab.acked].some(({ declaration }) => declaration === variable);
+}
+
 /** Advances the abstract state by the steps of servers. States are interned and steps memoised. */
 export class AbstractSteps {
   readonly #states = new InternPool<Abstract>("abstract states", keyOf);
-  readonly initial = this.#states.intern([]);
   readonly #servers: ServerMachine;
   readonly #histories = new Histories();
   readonly #interpretation: Interpretation;
+
+  readonly #mayLoseDisks: boolean;
 
   /** By transition of a server. */
   readonly #calls: (readonly Call[])[] = [];
   readonly #next = new PairMemo();
 
   constructor(servers: ServerMachine) {
-    const { quorum } = servers.setting;
+    const { quorum, bounds } = servers.setting;
+    this.#mayLoseDisks = bounds.wipes > 0 && !bounds.repairs;
     this.#servers = servers;
     this.#interpretation = interpret({
       servers: quorum.voters,
@@ -137,14 +153,38 @@ export class AbstractSteps {
       sessionTxns: new Map(),
       isReconfig: () => false,
       isQuorumOf: (_, set) => isQuorum(quorum, (id) => isIn(id, set)),
-      domains: { Epoch: [] },
+      domains: { Epoch: Array.from({ length: bounds.epochs + 1 }, (_, epoch) => epoch) },
     });
+  }
+
+  /**
+   * Returns the id of the abstract state in which servers have just started in the states `locals`.
+   * If they have txns, all of them have acknowledged the same ones.
+   */
+  start(locals: Iterable<number>): number {
+    const state = new State(this.#interpretation);
+    const ignore = () => {};
+
+    for (const local of locals) {
+      const server = this.#servers.machine.snapshots.get(local);
+      const durable = this.#durableOf(server);
+      if (durable.history === EMPTY) continue;
+
+      const actor = new Actor(server.self, state, { taken: ignore, wrong: ignore });
+      const mapping = new ZabMapping(actor, this.#histories, ignore);
+      mapping.assumeDisk(durable);
+      mapping.assumeCommitted(durable.history);
+      actor.assume(zab.joined, [server.self, durable.currentEpoch], true);
+      actor.assume(zab.acked, [server.self, durable.currentEpoch], durable.history);
+    }
+
+    return this.#states.intern(this.#cellsOf(state));
   }
 
   /** The first wrong step on the way to this state; null if there is none. */
   failure(id: number): string | null {
     const state = this.#states.get(id);
-    return typeof state === "string" ? state : null;
+    return typeof state === "string" && state !== UNPROVED ? state : null;
   }
 
   /** Returns the id of the abstract state after a server in the state `local` handles an event. */
@@ -178,11 +218,20 @@ export class AbstractSteps {
     const mapping = new ZabMapping(
       new Actor(before.self, state, { taken: () => {}, wrong }),
       this.#histories,
+      () => {
+        failure ??= UNPROVED;
+      },
     );
     for (const call of this.#calls[transition]) call(mapping);
 
-    const next = failure ?? state.cells.filter((cell) => mayBeRead(state, cell));
-    return this.#next.set(id, transition, this.#states.intern(next));
+    return this.#next.set(id, transition, this.#states.intern(failure ?? this.#cellsOf(state)));
+  }
+
+  /** The part of the state that can still matter. */
+  #cellsOf(state: State): Cell[] {
+    return state.cells.filter(
+      (cell) => mayBeRead(state, cell) || (this.#mayLoseDisks && bindsEmptiedServer(state, cell)),
+    );
   }
 
   /** The state after the servers were renamed. */
@@ -214,6 +263,7 @@ export class AbstractSteps {
     const tree = this.#numberOf(after.tree);
 
     if (event.type === "DAMAGE") yield (mapping) => mapping.isDamaged();
+    if (event.type === "WIPE") yield (mapping) => mapping.losesDisk();
 
     // The elections of this model are an oracle, which does not say who has named the leader.
     if (before.disk.damaged || before.disk.currentEpoch === NO_EPOCH) {
@@ -233,7 +283,8 @@ export class AbstractSteps {
         ...(before.peer.context as PeerContext).epochAcked,
         ...("from" in event ? [event.from] : []),
       ];
-      yield (mapping) => mapping.leads(e, counted, tree);
+      const isAnew = beginsAnew(after.peer.context as PeerContext, counted, tree);
+      yield (mapping) => mapping.leads(e, counted, tree, { beginsAnew: isAnew });
     }
 
     for (const output of outputs) yield* this.#callsOfOutput(e, output);

@@ -83,7 +83,7 @@ export function zabModel({
     width,
     initial: (emit: EmitInitial): void => {
       ensemble.start(scratch);
-      if (abstract !== null) scratch[at.width] = abstract.initial;
+      if (abstract !== null) scratch[at.width] = abstract.start(scratch.subarray(0, at.servers));
       ensemble.bringUp(scratch);
       emit(scratch);
     },

@@ -123,7 +123,12 @@ function repairSearch(
  * after few steps. These searches exist for the check `mutants`, whose mutants take the
  * place of goals. They end at `maxDepth`, which is beyond the counterexamples of those mutants.
  */
-function servingSearch(name: string, bounds: Partial<ZabBounds>, maxDepth: number): Search {
+function servingSearch(
+  name: string,
+  bounds: Partial<ZabBounds>,
+  maxDepth: number,
+  { refines = false } = {},
+): Search {
   const all = { ...ONE_CRASH, serving: 2, ...bounds };
 
   // An emptied disk loses its txns and its epochs, which the invariants I4 and I5 forbid.
@@ -135,7 +140,7 @@ function servingSearch(name: string, bounds: Partial<ZabBounds>, maxDepth: numbe
     sometimes: [],
   };
 
-  const load = async () => zabModel({ bounds: all, properties });
+  const load = async () => zabModel({ bounds: all, properties, refines });
   return { ...search(`serving/${name}`, "quick", all), load, maxDepth };
 }
 
@@ -183,5 +188,6 @@ export const ZAB_SEARCHES: readonly Search[] = [
   // A lost disk is outside Zab: a deeper search finds a lost txn (docs/reference/searches.md).
   servingSearch("lost disk", { crashes: 0, breaks: 1, wipes: 1 }, 14),
   servingSearch("emptied server", EMPTIED, 60),
+  servingSearch("emptied server, refined", EMPTIED, 16, { refines: true }),
   search("zab/five servers", "long", FIVE_SERVERS, NEED_TWO_TXNS),
 ];
