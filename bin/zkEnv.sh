@@ -25,10 +25,12 @@ if [ -z "$ZOOCFGDIR" ]; then
 fi
 
 # Both of these files may set the variables below.
-ZOETROPE_ENV_FILES=
+unset ZOETROPE_ENV_FILES ZOETROPE_ENV_ERRORS
 for file in zookeeper-env.sh java.env; do
-  ZOETROPE_ENV_FILES+="${ZOOCFGDIR}/${file}"$'\n'
-  if [ -f "${ZOOCFGDIR}/${file}" ]; then . "${ZOOCFGDIR}/${file}"; fi
+  ENV_FILE="${ZOOCFGDIR}/${file}"
+  if [ -f "$ENV_FILE" ] || [ -L "$ENV_FILE" ]; then
+    . "$(dirname "$(readlink -f "${BASH_SOURCE[0]}")")/zkEnvFile.sh"
+  fi
 done
 
 ZOOCFG="${ZOOCFG:-zoo.cfg}"
@@ -61,18 +63,11 @@ for flag in $CLIENT_JVMFLAGS $JVMFLAGS; do
 done
 
 # Java's heap in MB becomes Node's. Trees are kept outside of it, so the default is Node's own.
-heap() { if [ -n "$1" ]; then echo "--max-old-space-size=$1"; fi; }
+heap() { if [ "${1:-omit}" != omit ]; then echo "--max-old-space-size=$1"; fi; }
 
-# setting KEY [FILE] prints the value of a key. If several lines set the key, the last one counts.
-setting() {
-  # In the locale C, sed matches the bytes of any encoding, and only ASCII blanks are spaces.
-  local value
-  value="$(LC_ALL=C sed -n \
-    "s/^[[:space:]]*$1[[:space:]]*[=:][[:space:]]*\(.*[^[:space:]]\)[[:space:]]*$/\1/p" \
-    "${2:-$ZOOCFG}" 2>/dev/null | tail -n 1)"
-
-  # printf resolves the escapes that it shares with Java, such as \u00e9. Java drops any other
-  # backslash.
-  value="$(LC_ALL=C sed -E 's/(\\[u\\tnrf])|\\/\1/g' <<<"$value")"
-  (LC_ALL=C.UTF-8 && printf '%b\n' "$value") 2>/dev/null
+# read_settings FILE sets DATADIR and DATALOGDIR. With --address, it sets host, port and ssl.
+read_settings() {
+  local assignments
+  DATADIR=
+  assignments="$("$ZOETROPE" script-settings "$@")" && eval "$assignments"
 }

@@ -28,13 +28,12 @@ done
 
 [[ "$MYID" =~ ^[0-9]*$ ]] || fail "--myid takes the number of a server.N line, not $MYID"
 [ -e "$ZOOCFG" ] || fail "Unable to find config file at $ZOOCFG"
-data="$(setting dataDir)"
-logs="$(setting dataLogDir)"
-[ -n "$data" ] || fail "Unable to determine dataDir from $ZOOCFG"
+read_settings "$ZOOCFG"
+[ -n "$DATADIR" ] || fail "Unable to determine dataDir from $ZOOCFG"
 
 if $force; then
   # A running server holds a lock on this file in each of its directories.
-  for lock in "$data/zoetrope.lock" "${logs:-$data}/zoetrope.lock"; do
+  for lock in "$DATADIR/zoetrope.lock" "$DATALOGDIR/zoetrope.lock"; do
     if [ -e "$lock" ] && command -v flock >/dev/null && ! flock -n "$lock" true; then
       fail "${lock%/*} is in use. Stop the server first."
     fi
@@ -42,25 +41,25 @@ if $force; then
   echo "Force enabled, data/txnlog directories will be re-initialized"
 else
   advice="(or use --force to force re-initialization)"
-  if [ -d "$data/version-2" ]; then
-    fail "ZooKeeper data directory already exists at $data $advice"
-  elif [ -d "${logs:-$data}/version-2" ]; then
-    fail "ZooKeeper txnlog directory already exists at $logs $advice"
+  if [ -d "$DATADIR/version-2" ]; then
+    fail "ZooKeeper data directory already exists at $DATADIR $advice"
+  elif [ -d "$DATALOGDIR/version-2" ]; then
+    fail "ZooKeeper txnlog directory already exists at $DATALOGDIR $advice"
   fi
 fi
 
 set -e
-for directory in "$data" "${logs:-$data}"; do
+for directory in "$DATADIR" "$DATALOGDIR"; do
   rm -rf "$directory/myid" "$directory/version-2"
   mkdir -p "$directory/version-2"
 done
 
 if [ -n "$MYID" ]; then
   echo "Using myid of $MYID"
-  echo "$MYID" >"$data/myid"
+  echo "$MYID" >"$DATADIR/myid"
 else
-  echo "No myid provided, be sure to specify it in $data/myid if using non-standalone"
+  echo "No myid provided, be sure to specify it in $DATADIR/myid if using non-standalone"
 fi
 
 # With this file, an empty server may vote even if db.autocreate is false.
-touch "$data/initialize"
+touch "$DATADIR/initialize"

@@ -12,17 +12,16 @@ fi
 case "$ZOOCFG" in /*) ;; *) ZOOCFG="${PWD}/${ZOOCFG#./}" ;; esac
 echo "Using config: $ZOOCFG" >&2
 
-# The server takes its properties from these, and reports what is only for a JVM.
-export JVMFLAGS SERVER_JVMFLAGS ZOO_DATADIR_AUTOCREATE_DISABLE JMXPORT ZOOMAIN ZOO_LOG4J_PROP
+if [ $# -gt 2 ]; then echo "Too many arguments. Put -D flags into SERVER_JVMFLAGS." >&2; exit 1; fi
 
-# The server runs the files that zkEnv.sh has run once more, and does not start if a line fails.
-export ZOETROPE_ENV_FILES ZOOBINDIR ZOOKEEPER_PREFIX
+# The server runs the scripts beside zoo.cfg that zkEnv.sh has not run, and they may use these.
+export ZOOBINDIR ZOOKEEPER_PREFIX
 
 COMMAND=("$ZOETROPE" server "$ZOOCFG")
 NODE_OPTIONS="$NODE_OPTIONS $(heap "$ZK_SERVER_HEAP")"
 export NODE_OPTIONS
 
-DATADIR="$(setting dataDir)"
+case "$1" in start | stop | restart) read_settings "$ZOOCFG" ;; esac
 ZOOPIDFILE="${ZOOPIDFILE:-${DATADIR}/zookeeper_server.pid}"
 
 STOP_TIMEOUT_SECONDS=60
@@ -54,7 +53,8 @@ running() {
   # It is this server if it was started with this pid file, or uses this directory. If its
   # configuration cannot be read, it is assumed to be this server.
   grep -qszxF "ZOOPIDFILE=$ZOOPIDFILE" "/proc/$pid/environ" ||
-    [ "$(setting dataDir "$file")" = "$DATADIR" ] || [ ! -r "$file" ]
+    [ "$file" -ef "$ZOOCFG" ] || [ ! -r "$file" ] ||
+    [ "$(read_settings "$file" && echo "$DATADIR")" = "$DATADIR" ]
 }
 
 start() {
@@ -132,14 +132,6 @@ stop() {
   echo STOPPED
 }
 
-# This server's own line, from zoo.cfg or from the file that it names.
-own_line() {
-  local id line
-  id="$(cat "${DATADIR}/myid" 2>/dev/null || echo '[0-9]*')"
-  line="$(setting "server\.$id")"
-  echo "${line:-$(setting "server\.$id" "$(setting dynamicConfigFile)")}"
-}
-
 # mode_of HOST PORT SSL asks the server for its role, and prints it as `Mode: leader`.
 mode_of() {
   if [ "$3" = false ]; then
@@ -155,29 +147,13 @@ mode_of() {
 }
 
 status() {
-  local port host ssl=false answer plain secure
-  IFS=';' read -r _ plain secure <<<"$(own_line | tr -d '[:blank:]')"
-
-  # The port without TLS is preferred. Each port has a key of its own, or is in the server's line.
-  port="$(setting clientPort)"
-  host="$(setting clientPortAddress)"
-  if [ -z "$port" ] && [ -n "$plain" ]; then
-    port="${plain##*:}"
-    case "$plain" in *:*) host="${plain%:*}" ;; esac
-  fi
-  if [ -z "$port" ] || [ "$port" = 0 ]; then
-    ssl=true
-    port="$(setting secureClientPort)"
-    port="${port:-${secure##*:}}"
-    host="$(setting secureClientPortAddress)"
-    case "$secure" in *:*) host="${secure%:*}" ;; esac
-  fi
+  local port='' host ssl answer
+  read_settings --address "$ZOOCFG"
   if [ -z "$port" ]; then
     echo "Client port not found in $ZOOCFG. The server may be listening to no client."
     exit 1
   fi
 
-  case "$host" in '' | 0.0.0.0 | '[::]' | ::) host=localhost ;; esac
   echo "Client port found: $port. Client address: $host. Client SSL: $ssl."
 
   answer="$(mode_of "$host" "$port" "$ssl")"
@@ -202,5 +178,6 @@ case "$1" in
   *)
     echo "Usage: $0 [--config <conf-dir>]" \
       "{start|start-foreground|stop|version|restart|status|print-cmd} [<conf-file>]" >&2
+    exit 1
     ;;
 esac

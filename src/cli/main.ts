@@ -95,6 +95,10 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
     "configure a server from a container's environment variables",
     async () => (await import("./container/command.ts")).containerCommand,
   ],
+  "script-settings": [
+    "read a zoo.cfg for zkServer.sh",
+    async () => (await import("./script-settings.ts")).scriptSettingsCommand,
+  ],
   version: ["print the version", async () => versionCommand],
   help: ["show this text, or the options of a command", async () => helpCommand],
 };

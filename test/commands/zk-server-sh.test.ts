@@ -155,13 +155,51 @@ test("a line of java.env that fails stops the start, also if zoo.cfg is in anoth
   expect(exitCode).toBe(1);
 });
 
+test("java.env runs once, may have commands that fail, and may omit the heap", async () => {
+  const root = temporaryDirectory();
+  const lines = [
+    "echo ran >>runs",
+    "OLD=$(echo 21 | grep 1.8)",
+    "mv gc.log gc.log.1",
+    "ZK_SERVER_HEAP=omit",
+    "SERVER_JVMFLAGS=-Dzookeeper.datadir.autocreate=true",
+    "JVMFLAGS=-Dzookeeper.datadir.autocreate=false",
+  ];
+  writeFileSync(join(root, "java.env"), lines.join("\n"));
+  writeFileSync(join(root, "environment"), "JVMFLAGS=");
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data\nadmin.enableServer=false`);
+
+  const args = ["--config", root, "start-foreground"];
+  const options = { cwd: root, reject: false, timeout: HANG_MS };
+  const { stdout } = await execa(inCheckout("bin/zkServer.sh"), args, options);
+
+  expect(stdout).toContain(`Cannot use ${root}/data/version-2 (dataDir): there is no such file`);
+  expect(readFileSync(join(root, "runs"), "utf8")).toBe("ran\n");
+});
+
+test.for([
+  ["", ["strat"], "Usage"],
+  ["", ["start", "zoo.cfg", "-Dzookeeper.skipACL=no"], "Too many arguments"],
+  ["exit 0", ["start"], "java.env ends the shell"],
+] as const)("zkServer.sh fails instead of skipping its work: %j %j", async ([text, args, why]) => {
+  const root = temporaryDirectory();
+  writeFileSync(join(root, "java.env"), text);
+
+  await expect(execa(inCheckout("bin/zkServer.sh"), ["--config", root, ...args])).rejects.toThrow(
+    why,
+  );
+});
+
 test.for([
   ["donn\\u00e9es", "données"],
   ["data\u3000", "data\u3000"],
   ["a\\\\b\\c", "a\\bc"],
+  ["da\\\n  ta", "data"],
+  ["old\ndataDir ROOT/new", "new"],
+  ["$HOME's", "$HOME's"],
 ] as const)("the scripts read the dataDir %j as the server does", async ([written, name]) => {
   const root = temporaryDirectory();
-  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/${written}\n`);
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/${written.replace("ROOT", root)}\n`);
 
   await execa(inCheckout("bin/zkServer-initialize.sh"), ["--config", root]);
   expect(readdirSync(root).sort()).toEqual([name, "zoo.cfg"]);

@@ -25,7 +25,7 @@ import type { Engine } from "./engine.ts";
 const PROGRAMS =
   `node sh bash env cat sed grep tail tr ls cp rm ln mkdir chmod chown install readlink dirname
   basename id hostname sleep timeout nohup touch true setpriv useradd nc curl wget openssl
-  ps flock`.split(/\s+/);
+  ps flock mktemp`.split(/\s+/);
 
 const works = (command: string, ...args: string[]) =>
   !execaSync(command, args, { reject: false }).failed;

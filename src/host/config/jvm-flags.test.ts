@@ -57,6 +57,7 @@ test.each([
   `JVMFLAGS="\${JVMFLAGS } ${DEMAND}"`,
   'export JVMFLAGS="$(cat "$ZOOCFGDIR/missing" 2>/dev/null)"',
   '. "$ZOOCFGDIR/missing"',
+  'AUTH=$(cat "$ZOOCFGDIR/missing")\nJVMFLAGS="-Xmx1g\n$AUTH"',
 ])("a line of java.env that fails stops the start, and is not quoted: %j", (line) => {
   const start = () => flagsBeside(`${line}\nJMXPORT=9999\n`);
   expect(start).toThrow(/line 1 of \S+java\.env fails/);
@@ -77,6 +78,11 @@ test.each([
   `JVMFLAGS=(-Xmx1g ${DEMAND})`,
   `JVMFLAGS="${DEMAND}"\n[ -f "$ZOOCFGDIR/missing" ] && . "$ZOOCFGDIR/missing"`,
   `set -eu\necho starting >&2\nfalse || true\nJVMFLAGS="${DEMAND}"`,
+  `OLD=$(echo 21 | grep 1.8)\nJVMFLAGS="${DEMAND}"`,
+  `JVMFLAGS="${DEMAND}"\nmv "$ZOOCFGDIR/gc.log" "$ZOOCFGDIR/gc.log.1"`,
+  `readonly JVMFLAGS="${DEMAND}"`,
+  `JAVA_OPTS="${DEMAND}"`,
+  `export AUTH_OPTS="${DEMAND}"\nJVMFLAGS="$AUTH_OPTS"`,
   `JVMFLAGS="--add-opens java.base/java.security=ALL-UNNAMED -Dlog.zookeeper.a=1 ${DEMAND}"`,
 ])("a java.env whose lines work is obeyed: %j", (text) => {
   expect(flagsBeside(text).properties.get("zookeeper.sessionRequireClientSASLAuth")).toBe("true");
@@ -98,6 +104,33 @@ test.each([
 
 test.each(["@flags", "-XX:VMOptionsFile=flags"])("a file of flags stops the start: %s", (flag) => {
   expect(() => flagsBeside(`JVMFLAGS=${flag}`)).toThrow("flags are not read from such a file");
+});
+
+test.each([
+  ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS"],
+  ["JDK_JAVA_OPTIONS", "SERVER_JVMFLAGS"],
+  ["SERVER_JVMFLAGS", "JVMFLAGS"],
+  ["JVMFLAGS", "_JAVA_OPTIONS"],
+])("%s yields to %s, as with Apache's zkServer.sh", (weaker, stronger) => {
+  vi.stubEnv(weaker, "-Dzookeeper.skipACL=yes");
+  vi.stubEnv(stronger, "-Dzookeeper.skipACL=no");
+  expect(flagsBeside("").properties.get("zookeeper.skipACL")).toBe("no");
+});
+
+test.each(["KAFKA_OPTS", "JAVA_OPTS", "EXTRA_ARGS", "JVM_FLAGS", "ZOOKEEPER_OPTS"])(
+  "a setting in %s stops the start, unless the server gets it too",
+  (name) => {
+    vi.stubEnv(name, `-Xmx1g ${DEMAND}`);
+    expect(() => flagsBeside("")).toThrow(`${name} sets zookeeper.sessionRequireClientSASLAuth`);
+    expect(() => flagsBeside("", DEMAND)).not.toThrow();
+    expect(() => flagsBeside(`SERVER_JVMFLAGS="$${name}"`)).not.toThrow();
+  },
+);
+
+test("flags that do not concern a server may be in any variable", () => {
+  vi.stubEnv("JAVA_OPTS", "-Djava.security.egd=file:/dev/urandom -Dzookeeper.log.dir=/var/log");
+  vi.stubEnv("CLIENT_JVMFLAGS", "-Djava.security.auth.login.config=client.conf");
+  expect(flagsBeside("").warnings).toEqual([]);
 });
 
 test("a Unicode space is a part of a flag", () => {

@@ -5,10 +5,13 @@
  * would start unprotected.
  */
 import { spawnSync } from "node:child_process";
-import { lstatSync, readFileSync } from "node:fs";
+import { lstatSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import { fileURLToPath } from "node:url";
 import { splitAtBlanks } from "../../common/blanks.ts";
+import { ruleFor } from "../../server/config/keys/config-keys.ts";
 import { systemProperties } from "../../server/config/properties.ts";
+import { PACKAGE_ROOT } from "../http/built-file.ts";
 import { StartError } from "../start-error.ts";
 
 /** The shell scripts beside zoo.cfg. The first is Debian's, and has the flags in JAVA_OPTS. */
@@ -19,16 +22,19 @@ const FOR_JAVA = ["JMXPORT", "ZOOMAIN", "ZOO_LOG4J_PROP"];
 
 /**
  * Variables with flags; later ones have precedence. Java itself reads the first two and the last.
+ * zkServer.sh does not read JAVA_OPTS, so that counts only if one of the scripts sets it.
  */
 const FLAGS = [
   "JAVA_TOOL_OPTIONS",
   "JDK_JAVA_OPTIONS",
-  "JVMFLAGS",
+  "JAVA_OPTS",
   "SERVER_JVMFLAGS",
+  "JVMFLAGS",
   "_JAVA_OPTIONS",
 ];
 
-const VARIABLES = [...FLAGS, "ZOO_DATADIR_AUTOCREATE_DISABLE", ...FOR_JAVA];
+/** The variables that other start scripts and unit files may pass to Java, such as KAFKA_OPTS. */
+const MAY_HAVE_FLAGS = /OPT|FLAG|ARG|JVM|JAVA/i;
 
 /** Flags with which Java reads further flags from a file. */
 const NAMES_FILE = /^(@|-XX:(Flags|VMOptionsFile)=)/;
@@ -48,23 +54,15 @@ const SPLIT_SETTING = /^-D((?:zookeeper|java\.security)\.[\w.]+)[^ ]* [^-@]/;
  */
 const IDLE_TEXT = /\r[^\r\n]|^[ \t]*set[ \t]+"?\w+=/m;
 
-/**
- * Bash checks the syntax of each file, runs it, and at the end prints the variables with a NUL
- * after each. An array counts with all its elements. What the files print goes to standard error.
- * So does the place of each command that fails, even in `$(…)`, in the form of bash's own errors.
- */
+/** Runs the scripts like zkEnv.sh, and prints the environment with a NUL after each variable. */
 const SCRIPT = `
-  set -o errtrace
-  trap '[ -z "\${BASH_SOURCE-}" ] || echo "$BASH_SOURCE: line $LINENO: failed" >&3' ERR
-  exec 3>&2
-  for file; do
-    ZOOCFGDIR="\${file%/*}"
-    test -r "$file" && bash -n "$file" || exit
-    . "$file" >&2
+  for ENV_FILE; do
+    ZOOCFGDIR="\${ENV_FILE%/*}"
+    . "$0" >&2
   done
-  IFS=" "
-  JVMFLAGS=("\${JAVA_OPTS[*]-} \${JVMFLAGS[*]-}")
-  printf '%s\\0' ${VARIABLES.map((name) => `"\${${name}[*]-}"`).join(" ")}`;
+  for name in $(compgen -e); do printf '%s\\0' "$name=\${!name}"; done`;
+
+type Variables = Readonly<Record<string, string | undefined>>;
 
 export interface JvmFlags {
   /** Java system properties. */
@@ -76,11 +74,25 @@ export interface JvmFlags {
 /**
  * Collects the system properties for the server that `configFile` describes.
  * @param given arguments of the form `-DKEY=VALUE`, which have precedence
- * @throws StartError if a line of one of the files fails, or if a flag would be lost
+ * @throws StartError if a flag could be lost
  */
 export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFlags {
-  const env = variablesIn(resolve(dirname(configFile)));
-  const flags = FLAGS.flatMap((name) => flagsIn(name, env[name] ?? ""));
+  const haveRun = process.env["ZOETROPE_ENV_FILES"]?.match(/.+/g) ?? [];
+  const beside = FILES.map((name) => join(resolve(dirname(configFile)), name)).filter(isThere);
+  const text = [...haveRun, ...beside].map(textOfScript).join("\n");
+
+  const isNew = (file: string) => !haveRun.some((it) => realpathSync(it) === realpathSync(file));
+  const env = variablesAfter(beside.filter(isNew));
+  refuseFailedLines(env["ZOETROPE_ENV_ERRORS"] ?? "", text);
+
+  // Apache would use only the scripts that zkServer.sh has run, so no other one undoes their flags.
+  const sources = haveRun.length === 0 ? [env] : [env, process.env];
+  const names = FLAGS.filter(
+    (name) => name !== "JAVA_OPTS" || /^[^#\n]*\bJAVA_OPTS\+?=/m.test(text),
+  );
+  const flags = sources.flatMap((it) => names.flatMap((name) => flagsIn(name, it[name] ?? "")));
+  for (const variables of [process.env, env]) refuseUnreadFlags(variables, [...flags, ...given]);
+
   if (env["ZOO_DATADIR_AUTOCREATE_DISABLE"]) flags.push("-Dzookeeper.datadir.autocreate=false");
 
   // Java sets these properties itself, and a JAAS file may refer to them.
@@ -104,7 +116,7 @@ export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFl
     warnings:
       ignored.length === 0
         ? []
-        : [`These settings are for Java, and have no effect: ${ignored.join(", ")}.`],
+        : [`These settings are for Java, and have no effect: ${[...new Set(ignored)].join(", ")}.`],
   };
 }
 
@@ -136,55 +148,88 @@ function flagsIn(variable: string, value: string): string[] {
   return flags;
 }
 
-/** The environment as it is after the shell scripts have run. */
-function variablesIn(directory: string): Readonly<Record<string, string | undefined>> {
-  const files = scriptsFor(directory);
-  if (files.length === 0) return process.env;
+/**
+ * Another start script would have passed such flags to Java, or they are meant for another program,
+ * such as a Kafka broker. Either guess could leave the server unprotected.
+ * @throws StartError if a variable has a setting of the server that is not among the `used` flags
+ */
+function refuseUnreadFlags(variables: Variables, used: readonly string[]): void {
+  const known = [...used, ...splitAtBlanks(variables["CLIENT_JVMFLAGS"] ?? "")];
 
-  // Bash must report its errors in English, because they are parsed below.
-  const env = { ...process.env, JAVA_OPTS: "", LC_ALL: "C" };
-  const { stdout, stderr, error } = spawnSync("bash", ["-c", SCRIPT, "bash", ...files], {
-    env,
-    encoding: "utf8",
-  });
-  const cannotRead = `Cannot take the flags for the JVM from ${files.join(" and ")}`;
+  for (const [name, value = ""] of Object.entries(variables)) {
+    const isRead = FLAGS.includes(name) && name !== "JAVA_OPTS";
+    if (isRead || !MAY_HAVE_FLAGS.test(name)) continue;
 
-  // Bash continues after a line that fails, but that line may be the one that demands
-  // authentication. The rest of its message is not shown, because it may quote a password.
-  const [, file, line] = /^(.+?): line (\d+): /m.exec(stderr ?? "") ?? [];
-  if (file !== undefined) {
-    throw refusal(
-      `${cannotRead}: line ${line} of ${file} fails. Run that file with bash to see why. Common ` +
-        "causes are spaces around =, a byte order mark, and Windows line ends.",
-    );
+    for (const [flag, key = ""] of value.matchAll(/-D([\w.-]+)=[^\s"']*/g)) {
+      const isSetting = (ruleFor(key) ?? ruleFor(key.replace(/^zookeeper\./, ""))) !== undefined;
+      if (!isSetting || known.some((it) => it.startsWith(flag))) continue;
+
+      throw refusal(
+        `${name} sets ${key}, but the server does not take flags from that variable. Add them to ` +
+          `SERVER_JVMFLAGS, or unset ${name} if it is meant for another program.`,
+      );
+    }
   }
-
-  const found = stdout?.split("\0") ?? [];
-  if (found.length <= VARIABLES.length) {
-    const why =
-      error?.message ?? (stderr.split("\n")[0] || "it cannot be read, or it ends the shell");
-    throw refusal(`${cannotRead}: ${why}.`);
-  }
-
-  const idle = files.find((script) => IDLE_TEXT.test(readFileSync(script, "latin1")));
-  if (idle !== undefined) {
-    throw refusal(
-      `${cannotRead}: ${idle} has a line that bash would skip. End each line with a line feed, ` +
-        "and write NAME=VALUE instead of set NAME=VALUE.",
-    );
-  }
-
-  return Object.fromEntries(VARIABLES.map((name, index) => [name, found[index]]));
 }
 
-/** The scripts that zkServer.sh has run, if it started this process, and those in `directory`. */
-function scriptsFor(directory: string): string[] {
-  const beside = FILES.map((name) => join(directory, name));
-  const elsewhere = (process.env["ZOETROPE_ENV_FILES"]?.match(/.+/g) ?? [])
-    .map((file) => resolve(file))
-    .filter((file) => !beside.includes(file));
+/** The environment as it is after these shell scripts have run. */
+function variablesAfter(files: readonly string[]): Variables {
+  if (files.length === 0) return process.env;
 
-  return [...elsewhere, ...beside].filter(isThere);
+  const runner = fileURLToPath(new URL("bin/zkEnvFile.sh", PACKAGE_ROOT));
+  const { stdout, error } = spawnSync("bash", ["-c", SCRIPT, runner, ...files], {
+    encoding: "utf8",
+  });
+  if (error !== undefined || !stdout.endsWith("\0")) {
+    throw cannotTake(files.join(" and "), error?.message ?? "bash did not run it to its end");
+  }
+
+  const assignments = stdout.matchAll(/(\w+)=([^\0]*)\0/g);
+  return Object.fromEntries(assignments.map(([, name, value]) => [name, value]));
+}
+
+/**
+ * Bash continues after a line that fails, but that line may be the one that demands authentication.
+ * @param errors bash's own errors, and the commands that have failed, from bin/zkEnvFile.sh
+ * @param text that of all scripts
+ */
+function refuseFailedLines(errors: string, text: string): void {
+  const assignmentsOfFlags = new RegExp(`\\b(${FLAGS.join("|")})\\+?=("[^"]*"|\\\\\\n|.)*`, "g");
+  const inputs =
+    text
+      .match(assignmentsOfFlags)
+      ?.join()
+      .match(/(?<=\$\{?)\w+/g) ?? [];
+  const setsFlags = new RegExp(`\\b(${[...FLAGS, ...inputs].join("|")})\\+?=`);
+
+  for (const [, file, line, command] of errors.matchAll(/^(.+?): line (\d+): (failed: .*)?/gm)) {
+    // Other commands may fail, such as a grep that finds nothing, or the rotation of a missing log.
+    if (command !== undefined && !setsFlags.test(command)) continue;
+
+    // The error itself is not shown, because it may quote a password.
+    throw cannotTake(
+      "a script",
+      `line ${line} of ${file} fails. Run that file with bash to see why. Common causes are ` +
+        "spaces around =, a byte order mark, and Windows line ends",
+    );
+  }
+}
+
+/** @throws StartError if the script cannot be read, or has text that bash would skip */
+function textOfScript(file: string): string {
+  let text: string;
+  try {
+    text = readFileSync(file, "latin1");
+  } catch {
+    throw cannotTake(file, "it cannot be read");
+  }
+  if (!IDLE_TEXT.test(text)) return text;
+
+  throw cannotTake(
+    "a script",
+    `${file} has a line that bash would skip. End each line with a line feed, and write ` +
+      "NAME=VALUE instead of set NAME=VALUE",
+  );
 }
 
 /** A link counts even if its target is missing, as when a secret is not mounted. */
@@ -195,6 +240,10 @@ function isThere(file: string): boolean {
   } catch {
     return false;
   }
+}
+
+function cannotTake(source: string, why: string): StartError {
+  return refusal(`Cannot take the flags for the JVM from ${source}: ${why}.`);
 }
 
 function refusal(sentence: string): StartError {

@@ -4,6 +4,9 @@ import { isErrno } from "../disk/directory-listing.ts";
 
 const PAGES = new URL(pathToPages(import.meta.url), import.meta.url);
 
+/** The folder of the checkout or of the installed package. */
+export const PACKAGE_ROOT = new URL("../../", PAGES);
+
 /** The way to `build/web` from this module: from its source, the bundle, or its compiled file. */
 function pathToPages(moduleUrl: string): string {
   if (moduleUrl.endsWith(".ts")) return "../../../build/web/";
