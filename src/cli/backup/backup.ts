@@ -104,6 +104,9 @@ export class Backup {
   /** Name and size of each snapshot that was found incomplete, so that it is reported once. */
   readonly #incompleteSnapshots = new Set<string>();
 
+  /** The end of the copy at the last `checkedPass`, or before the first. */
+  #lastChecked: Zxid | null = null;
+
   constructor({ source, target, aside, logger }: BackupOptions) {
     this.#source = source;
     this.#target = target;
@@ -137,6 +140,34 @@ export class Backup {
     }
   }
 
+  /**
+   * Like `pass`, but also says what the copy lacks of the source. That reads the newest logs again.
+   * It loads no tree, for which a server's machine may have no memory left.
+   */
+  async checkedPass({ isLast = false }): Promise<PassResult & { readonly problems: string[] }> {
+    const unchecked = this.#lastChecked ?? (await this.#target.lastZxid());
+    const { mustReach } = await this.#source.commitMark();
+    const sourceEnd = Math.max(mustReach, await this.#source.lastZxid()) as Zxid;
+    const result = await this.pass();
+
+    // A snapshot from a leader or a restore is normally copied with the first txn after it.
+    const snapshots = await this.#source.snapshots();
+    const endsWithSnapshot = snapshots[0]?.zxid === sourceEnd && sourceEnd > result.lastZxid;
+    if (isLast && endsWithSnapshot && result.lastZxid !== NO_ZXID) {
+      await this.#bridgeGap({ zxid: sourceEnd, previous: sourceEnd }, snapshots);
+    }
+
+    const logs = logsFrom(await this.#source.logs(), unchecked);
+    const problems = await this.#source.corruptionIn(logs);
+    this.#lastChecked = await this.#target.lastZxid();
+    if (this.#lastChecked < sourceEnd) {
+      const end =
+        this.#lastChecked === NO_ZXID ? "is empty" : `ends at ${formatZxid(this.#lastChecked)}`;
+      problems.push(`The copy ${end}, but the source once reached ${formatZxid(sourceEnd)}.`);
+    }
+    return { ...result, lastZxid: this.#lastCopied, problems };
+  }
+
   /** Whether the last copied record is still there. The server may have cut or removed its log. */
   async #isPositionValid(logs: readonly LogFile[]): Promise<boolean> {
     const position = this.#position;
@@ -164,7 +195,8 @@ export class Backup {
       if (common === NO_ZXID) continue;
 
       this.#position = position;
-      if (common === this.#lastCopied) return;
+      const endsWithCommonSnapshot = snapshots.some(({ zxid }) => zxid === this.#lastCopied);
+      if (common === this.#lastCopied || endsWithCommonSnapshot) return;
 
       // The copy goes further than the common txn. If the source does too, the histories have
       // forked there.
@@ -366,7 +398,7 @@ export class Backup {
    * @returns false if the source has no such snapshot yet
    */
   async #bridgeGap(
-    { zxid, previous }: LoggedEntry,
+    { zxid, previous }: Pick<LoggedEntry, "zxid" | "previous">,
     snapshots: readonly SnapshotFile[],
   ): Promise<boolean> {
     const after = formatZxid(this.#lastCopied);

@@ -1,26 +1,9 @@
-/**
- * Examines a data directory for damage, for `zoetrope cut`, `salvage` and `check-migration`: would
- * a server start from these files, how far does their history go, and which txns lie behind the
- * damage? The server's own recovery gives the verdict, so the commands and the server cannot
- * disagree.
- */
-
-import { decidedId } from "../../../spec/ensemble/identity.ts";
-import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
+/** Finds the txns that lie behind the damage in a directory, for `zoetrope cut` and `salvage`. */
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
-import type { DiskEffect } from "../../common/io/disk-io.ts";
-import type { LogMessage } from "../../common/io/environment.ts";
 import { timeOfEntry } from "../../common/protocol/txn.ts";
 import { logsFrom } from "../../server/persistence/file-names.ts";
 import type { LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { RecordScanner } from "../../server/persistence/log/log-format.ts";
-import { Storage } from "../../server/persistence/storage.ts";
-import type {
-  StorageConfig,
-  StorageFact,
-  StorageFailure,
-} from "../../server/persistence/storage-facts.ts";
-import { Database } from "../../server/tree/database.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { read } from "./disk-calls.ts";
 
@@ -32,80 +15,6 @@ interface UnreachableTxns {
   /** The times of the first and of the last txn. */
   readonly fromMs: number;
   readonly toMs: number;
-}
-
-/** The result of a trial recovery. */
-export interface Verdict {
-  /** Why a server does not start from these files alone; null if it does. */
-  readonly failure: StorageFailure | null;
-  /** The last txn that a replay reaches; NO_ZXID if there is no snapshot to begin with. */
-  readonly reach: Zxid;
-  /** What the server would log on the way, such as snapshots that it skips. */
-  readonly warnings: readonly LogMessage[];
-  /** The tree at `reach`. */
-  readonly database: Database;
-  /** The id of the ensemble, from the snapshot or its own file. */
-  readonly ensembleId: string | null;
-}
-
-/** Runs a server's recovery on the directory, without changing any file. */
-export async function verdictOn({ disk }: DataDirectory, config: StorageConfig): Promise<Verdict> {
-  const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
-  const warnings: LogMessage[] = [];
-  let hasSnapshot = false;
-  let storage: Storage;
-
-  // The first fact that the storage reports is the outcome of its recovery.
-  const fact = await new Promise<StorageFact>((resolve) => {
-    /** Passes reads to the real disk, and only pretends to perform changes. */
-    const performReadOnly = (effect: DiskEffect): void => {
-      const answer = (failure: StorageFailure | null, result = {}): void =>
-        storage.disk.input(
-          failure
-            ? { type: "DISK_FAILED", id: effect.id, ...failure }
-            : { type: "DISK_DONE", id: effect.id, ...result },
-        );
-
-      if (effect.type === "disk.list") {
-        disk.list(effect.area, (failure, files) => answer(failure, { files }));
-      } else if (effect.type === "disk.read") {
-        disk.read(
-          effect.area,
-          effect.file,
-          effect.offset,
-          effect.length,
-          (failure, bytes) => answer(failure, { bytes }),
-          { gunzip: effect.gunzip === true, spare: effect.spare },
-        );
-      } else {
-        queueMicrotask(() => answer(null));
-      }
-    };
-
-    storage = new Storage({
-      database,
-      config: { ...config, appliesOnlyCommitted: false },
-      environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
-      effects: () => ({ push: performReadOnly }),
-      logger: (logMessage) => {
-        if (logMessage.level !== "info") warnings.push(logMessage);
-      },
-      stepped: (_chart, _from, { type }) => {
-        hasSnapshot ||= type === ("SNAPSHOT_LOADED" satisfies RecoveryEvent["type"]);
-      },
-      fact: resolve,
-    });
-    storage.recover();
-  });
-
-  const failure = fact.type === "STORAGE_FAILED" ? fact : null;
-  return {
-    failure,
-    reach: failure === null || hasSnapshot ? database.lastProcessedZxid : NO_ZXID,
-    warnings,
-    database,
-    ensembleId: decidedId(storage!.epochs.identity),
-  };
 }
 
 /**

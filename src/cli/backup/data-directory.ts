@@ -1,7 +1,8 @@
 /**
  * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache
- * ZooKeeper, or a backup. A running server may append to its newest log at the same time; the last
- * complete record then counts as the end.
+ * ZooKeeper, or a backup. A running server may append to its newest log at the same time, so the
+ * methods that read records stop at the first invalid one. `corruptionIn` tells whether they have
+ * missed anything.
  *
  * The commands for backups and damaged directories use it to list the files, to read the logged
  * txns, and to rebuild the tree as it was after any txn.
@@ -34,7 +35,7 @@ import {
   type StoredFile,
   snapshotsOf,
 } from "../../server/persistence/file-names.ts";
-import { IDENTITY_FILE } from "../../server/persistence/identity-file.ts";
+import { IDENTITY_FILE, SECRET_FILE } from "../../server/persistence/identity-file.ts";
 import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
 import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
 import {
@@ -42,10 +43,13 @@ import {
   loadSnapshot,
   type SnapshotVerdict,
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
+import { DEFAULT_STORAGE_CONFIG } from "../../server/persistence/storage-facts.ts";
+import { verifyLog } from "../../server/persistence/verify-file.ts";
 import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
 import { runJob } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
+import { verdictWhileRunning } from "./trial-recovery.ts";
 
 /**
  * A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk.
@@ -89,8 +93,19 @@ export interface EpochFileContents {
 export class DataDirectory {
   readonly disk: DiskClient;
 
-  constructor(disk: DiskClient) {
+  /** Waits until a running server has completed its current write. */
+  readonly pause: () => Promise<void>;
+
+  /** Replaces `snap/` and `log/` in a message of the storage by the folders. */
+  readonly #withPaths: (message: string) => string;
+
+  constructor(
+    disk: DiskClient,
+    { pause = async () => {}, withPaths = (text: string) => text } = {},
+  ) {
+    this.pause = pause;
     this.disk = disk;
+    this.#withPaths = withPaths;
   }
 
   /** Newest first. */
@@ -153,6 +168,31 @@ export class DataDirectory {
 
       onLogEnd(log.end);
     }
+  }
+
+  /** A sentence for each of these logs that the server's scrubber would find corrupt. */
+  async corruptionIn(logs: readonly LogFile[]): Promise<string[]> {
+    const problemOf = (log: LogFile): Promise<string | null> =>
+      runJob(
+        verifyLog(new LogCursor(this.disk, log), Number.MAX_SAFE_INTEGER as Zxid, NO_ZXID),
+      ).then(
+        () => null,
+        (error: unknown) => {
+          if (!(error instanceof Refusal) || error instanceof DiskRefusal) throw error;
+          return this.#withPaths(error.message);
+        },
+      );
+
+    const problems: string[] = [];
+    for (const log of logs) {
+      const problem = await problemOf(log);
+      if (problem === null) continue;
+
+      // A log that grows while it is read looks corrupt, but at another place each time.
+      await this.pause();
+      if (problem === (await problemOf(log))) problems.push(problem);
+    }
+    return problems;
   }
 
   /** The last txn in the logs or in the name of a snapshot; NO_ZXID if there is none. */
@@ -245,14 +285,40 @@ export class DataDirectory {
   }
 
   /**
-   * The tree right after the txn `zxid`, or after the last txn if `zxid` is null.
+   * The tree with which a server would start on these snapshots and logs.
+   *
+   * @throws Refusal if a server would not start
+   */
+  async #newestTree(): Promise<TreeAt> {
+    // The history is of use without the epochs and the secret of the server that has written it.
+    const { failure, reach, snapshot, database, warnings } = await verdictWhileRunning(
+      { disk: this.disk, pause: this.pause, without: SECRET_FILE },
+      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false },
+    );
+    if (snapshot === null) {
+      const reasons = [...warnings, failure ?? { message: "There is no snapshot." }];
+      throw new Refusal(this.#withPaths(reasons.map(({ message }) => message).join(" ")));
+    }
+    if (failure !== null) {
+      throw new Refusal(
+        `${this.#withPaths(failure.message)} ` +
+          `To do without the later transactions, add --at ${formatZxid(reach)}.`,
+      );
+    }
+
+    return { database, zxid: reach, snapshot, mayLackEphemerals: false, remarks: warnings };
+  }
+
+  /**
+   * The tree right after the txn `limit`, or the newest one if that is null.
    *
    * @param options.acceptsLaterParts whether the tree may show parts of later txns
    * @throws Refusal if it cannot be determined from the snapshots and logs
    */
-  async treeAt(zxid: Zxid | null, { acceptsLaterParts = false } = {}): Promise<TreeAt> {
+  async treeAt(limit: Zxid | null, { acceptsLaterParts = false } = {}): Promise<TreeAt> {
+    if (limit === null) return this.#newestTree();
+
     const last = await this.lastZxid();
-    const limit = zxid ?? last;
     if (limit > last) {
       throw new Refusal(
         `The tree at ${formatZxid(limit)} cannot be rebuilt, because these files end ` +
@@ -289,10 +355,10 @@ export class DataDirectory {
       await this.#replay(database, verdict, limit, unusable, (logMessage) =>
         replayRemarks.push(logMessage),
       );
-      if (zxid !== null && database.lastProcessedZxid < zxid) {
+      if (database.lastProcessedZxid < limit) {
         const before = formatZxid(database.lastProcessedZxid);
         throw new Refusal(
-          `There is no transaction ${formatZxid(zxid)} here; the last one before it is ${before}.`,
+          `There is no transaction ${formatZxid(limit)} here; the last one before it is ${before}.`,
         );
       }
 

@@ -22,10 +22,11 @@ import { placed, setAside } from "../../server/persistence/set-aside.ts";
 import type { StorageConfig, StorageFailure } from "../../server/persistence/storage-facts.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { lastCommonIn } from "./compare.ts";
-import { lastKnownIn, verdictOn } from "./damage.ts";
+import { lastKnownIn } from "./damage.ts";
 import type { DataDirectory } from "./data-directory.ts";
 import { runJob } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
+import { verdictOn } from "./trial-recovery.ts";
 
 /** One server's copy of the history, with the result of a trial recovery. */
 export interface Copy {

@@ -29,8 +29,8 @@ import { lacksKeyStore } from "../../server/config/security/protection.ts";
 import { storageConfig } from "../../server/config/storage-config.ts";
 import type { Database } from "../../server/tree/database.ts";
 import { openDirectory } from "../backup/commands/places.ts";
-import { verdictWhileRunning } from "../backup/commands/running-server.ts";
 import { Refusal } from "../backup/refusal.ts";
+import { verdictWhileRunning } from "../backup/trial-recovery.ts";
 
 /** The findings. Each list has sentences for the operator. */
 export interface FilesCheck {
@@ -236,14 +236,14 @@ async function readData(config: ServerConfig, found: FilesCheck): Promise<void> 
     );
   }
 
+  if (checkDirectories(dirs, { member: config.standalone ? null : config }) === "log lost") {
+    throw new Refusal(`${dirs.log} has lost its log. Is its volume mounted?`);
+  }
+
   found.isEmpty = !has(dirs.snap, "snapshot.") && !has(dirs.log, "log.");
   if (found.isEmpty) {
     found.differs.push(`There is no data in ${config.dataDir}: the server would start empty.`);
     return;
-  }
-
-  if (checkDirectories(dirs, { member: config.standalone ? null : config }) === "log lost") {
-    throw new Refusal(`${dirs.log} has lost its log. Is its volume mounted?`);
   }
 
   const hasLog = has(dirs.log, "log.");

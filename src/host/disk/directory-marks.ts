@@ -7,7 +7,7 @@
  * and the number of starts. A backup gets a mark that forbids any start. Apache ZooKeeper ignores
  * these files.
  */
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { counterOf } from "../../../spec/vocabulary.ts";
@@ -15,11 +15,12 @@ import { messageOf } from "../../common/errors.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import { commandFor, type ServerPaths, shellWord } from "../../server/config/operator-advice.ts";
 import { COMMIT_MARK_FILE } from "../../server/persistence/commit-mark.ts";
-import { logsOf, type StoredFile, snapshotsOf } from "../../server/persistence/file-names.ts";
+import { logsOf, snapshotsOf } from "../../server/persistence/file-names.ts";
 import type { LostLog } from "../../server/persistence/storage-facts.ts";
 import { StartError } from "../start-error.ts";
 import { type DiskDirs, OWNER_ONLY } from "./disk.ts";
 import { readIfThere, replaceFile } from "./files.ts";
+import { filesIn, refuseRenamedFiles } from "./renamed-files.ts";
 
 const BACKUP_MARK = "zoetrope.backup";
 const DATA_MARK = "zoetrope.dataDir";
@@ -77,6 +78,7 @@ export function checkDirectories(dirs: DiskDirs, { member }: ServerRole): "log l
     throw new StartError("BACKUP", message);
   }
 
+  refuseRenamedFiles(dirs);
   if (member !== null && hasLostLog(dirs)) return "log lost";
 
   const advice =
@@ -256,10 +258,4 @@ function readMark(file: string): Mark | null {
 
   // A damaged mark gets its path as its id, so that it matches no other one.
   return { id: file.replace(/\W/g, ""), starts: 1 };
-}
-
-/** The sizes are not needed here. */
-function filesIn(directory: string): StoredFile[] {
-  const names = existsSync(directory) ? readdirSync(directory) : [];
-  return names.map((name) => ({ name, size: 0 }));
 }

@@ -2,13 +2,13 @@
  * `zoetrope backup SOURCE TARGET`: keeps a copy of a server's data directory up to date, second by
  * second.
  */
-import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatZxid, NO_ZXID } from "../../../../spec/vocabulary.ts";
 import type { Logger } from "../../../common/io/environment.ts";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import { markAsBackup } from "../../../host/disk/directory-marks.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
+import { refuseRenamedFiles } from "../../../host/disk/renamed-files.ts";
 import { createProcessLogger } from "../../../host/logging/logger.ts";
 import { purge } from "../../../server/persistence/purge.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
@@ -17,7 +17,14 @@ import { handleSignals } from "../../signals.ts";
 import { Backup, type PassResult } from "../backup.ts";
 import { runJob } from "../disk-calls.ts";
 import { DiskRefusal, Refusal } from "../refusal.ts";
-import { asideDirs, historyOf, makePrivate, type OpenDirectory, openDirectory } from "./places.ts";
+import {
+  asideDirs,
+  historyOf,
+  makePrivate,
+  NoData,
+  type OpenDirectory,
+  openDirectory,
+} from "./places.ts";
 
 export const backupCommandLine = commandLine(
   "zoetrope backup",
@@ -35,6 +42,9 @@ export const backupCommandLine = commandLine(
   );
 
 const PASS_INTERVAL_MS = 1000;
+
+/** The first and the last pass are checked too. */
+const PASSES_PER_CHECK = 60;
 
 /** Copies until SIGTERM or SIGINT, or only once with `--once`. Returns the exit code. */
 export async function backup(
@@ -64,6 +74,7 @@ export async function backup(
   if (sourceDirs === null) return 0;
 
   const targetDirs = makePrivate(target);
+  refuseRenamedFiles(targetDirs);
   const release = await lockDirectories([target], {
     purpose: `backup of ${source}`,
     warn: (message) => logger({ level: "warn", message }),
@@ -87,13 +98,24 @@ export async function backup(
       logger,
     });
 
-    for (let isFirstPass = true; ; isFirstPass = false) {
+    for (let passes = 0; ; passes++) {
       // One more pass follows the request to stop, so that the copy is complete up to that moment.
       const isLastPass = once || stopped.signal.aborted;
 
       try {
-        const result = await copier.pass();
-        if (isFirstPass || result.snapshots.length > 0) {
+        const { problems, ...result } =
+          isLastPass || passes % PASSES_PER_CHECK === 0
+            ? await copier.checkedPass({ isLast: isLastPass })
+            : { ...(await copier.pass()), problems: [] };
+
+        // A running backup goes on, because the source's next snapshot may close the gap.
+        for (const problem of problems) {
+          const message = `The backup of ${source} is incomplete. ${problem}`;
+          logger({ level: "error", message, data: { code: "COPY_INCOMPLETE" } });
+        }
+        if (problems.length > 0) {
+          if (isLastPass) return 1;
+        } else if (passes === 0 || result.snapshots.length > 0) {
           logger({ level: "info", message: "Copied.", data: summaryOf(result) });
         }
         if (keep !== null && result.snapshots.length > 0) {
@@ -129,7 +151,7 @@ async function waitForFiles(
     try {
       return historyOf(source).dirs;
     } catch (error) {
-      if (once || !existsSync(source) || !(error instanceof Refusal)) throw error;
+      if (once || !(error instanceof NoData)) throw error;
       if (isFirstAttempt) {
         logger({
           level: "info",

@@ -3,6 +3,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -49,11 +50,14 @@ async function run(command: keyof typeof COMMANDS, ...args: readonly string[]): 
   const spies = [process.stdout, process.stderr].map((stream) =>
     vi.spyOn(stream, "write").mockImplementation(take),
   );
+
+  // A backup would leave its handlers of signals in this process.
+  const handlers = vi.spyOn(process, "on").mockReturnValue(process);
   try {
     const exitCode = await COMMANDS[command](args.map((arg) => arg.replace("@", `${directory}/`)));
     return `${lines.join("").replaceAll(`${directory}/`, "@")}exit code ${exitCode}`;
   } finally {
-    for (const spy of spies) spy.mockRestore();
+    for (const spy of [...spies, handlers]) spy.mockRestore();
   }
 }
 
@@ -197,6 +201,98 @@ test("cut reports the txns after the damage and keeps a copy of them", async () 
     readFileSync(join(directory, "server", "set-aside-after-0x11", "version-2", "log.10")),
   ).toEqual(bytes);
   expect(readdirSync(join(directory, "server", "version-2"))).toContain("snapshot.f");
+});
+
+test.for([
+  "log.10.gz",
+  "log.10.zst",
+  "log.10 (1)",
+  "log (1).10",
+  "log.10.crdownload",
+  "log.10.tmp",
+  "Copy of log.10",
+  "zk1_log.10",
+  "LOG.10~",
+  "logs.tar.gz",
+  "snapshot.18.xz",
+])("no command overlooks a file that is now named %s", async (name) => {
+  const folder = join(directory, "server", "version-2");
+  renameSync(join(folder, "log.10"), join(folder, name));
+
+  for (const [command, ...args] of [
+    ["restore", "--to", "@new"],
+    ["backup", "@copy", "--once"],
+    ["compare", "@server"],
+    ["inspect"],
+    ["cut"],
+  ] as const) {
+    const text = await run(command, "@server", ...args);
+    expect(text).toContain(`@server/version-2/${name} looks like a renamed`);
+    expect(text).not.toContain("exit code 0");
+  }
+});
+
+test("files that no recovery needs may have any name", async () => {
+  const folder = join(directory, "server", "version-2");
+  renameSync(join(folder, "log.1"), join(folder, "log.1.gz"));
+  for (const name of [
+    "snapshot.f.bak",
+    "snapshot.18.tmp",
+    "._log.10",
+    "damaged-1-log.10",
+    "notes",
+  ]) {
+    writeFileSync(join(folder, name), "");
+  }
+
+  expect(await run("restore", "@server", "--to", "@new")).toMatch(/^The tree at 0x18 .*code 0$/s);
+  expect(await run("inspect", "@server/version-2/log.1.gz")).toMatch(/Unpack .*\nexit code 1$/);
+});
+
+test.for([
+  ["a bad byte", (log: Buffer) => log.fill("X", log.indexOf("/ttl"), log.indexOf("/ttl") + 1)],
+  ["compressed content", (log: Buffer) => gzipSync(log)],
+] as const)("no command takes a log with %s for a shorter one", async ([, change]) => {
+  const log = join(directory, "server", "version-2", "log.10");
+  writeFileSync(log, change(readFileSync(log)));
+
+  for (const [command, ...args] of [
+    ["restore", "--to", "@new"],
+    ["backup", "@copy", "--once"],
+    ["backup", "@copy", "--once"],
+    ["compare", "@server"],
+    ["inspect"],
+    ["inspect", "--txns"],
+    ["inspect", "--nodes"],
+    ["inspect", "--node", "/a"],
+  ] as const) {
+    const text = await run(command, "@server", ...args);
+    expect(text).toMatch(/@server\/version-2\/log\.10 is (corrupt|not a valid)/);
+    expect(text).not.toMatch(/exit code 0|Copied/);
+  }
+
+  expect(await run("restore", "@server", "--to", "@new", "--at", "0xf")).toContain("exit code 0");
+});
+
+test("a backup fails if it cannot copy anything", async () => {
+  for (const name of ["snapshot.0", "snapshot.f"])
+    rmSync(join(directory, "server/version-2", name));
+  expect(await run("backup", "--once", "@server", "@copy")).toMatch(/is empty, .*exit code 1$/s);
+});
+
+test("a backup copies a snapshot that no txn follows yet", async () => {
+  await run("cut", "--after", "0x18", "@server");
+
+  expect(await run("backup", "--once", "@server", "@copy")).toContain("exit code 0");
+  expect(await run("backup", "--once", "@server", "@copy")).toContain("lastZxid=0x3e800000000");
+  expect(await run("inspect", "@copy", "--nodes")).toContain("The tree at 0x3e800000000");
+});
+
+test("an argument that would have no effect is rejected", async () => {
+  expect(await run("restore", "@server/version-2/snapshot.0", "--to", "@new")).toContain(
+    "is a single file",
+  );
+  expect(await run("inspect", "@server", "--txns", "--at", "0x6")).toContain("only with --nodes");
 });
 
 test("cut does not call the end of a log damaged that a running server is writing", async () => {

@@ -15,9 +15,10 @@ import type { StorageConfig } from "../../../server/persistence/storage-facts.ts
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { stdout } from "../../output.ts";
 import { cutHistory } from "../cut.ts";
-import { txnsAfter, type Verdict } from "../damage.ts";
+import { txnsAfter } from "../damage.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
+import { type Verdict, verdictWhileRunning } from "../trial-recovery.ts";
 import {
   asideDirs,
   historyOf,
@@ -26,7 +27,7 @@ import {
   pathsOf,
   settingsOf,
 } from "./places.ts";
-import { lockStoppedServers, verdictWhileRunning } from "./running-server.ts";
+import { lockStoppedServers } from "./running-server.ts";
 
 export const cutCommandLine = commandLine(
   "zoetrope cut",
@@ -50,9 +51,7 @@ export async function cut(
   where: string,
   options: OptionsOf<typeof cutCommandLine>,
 ): Promise<number> {
-  const { dirs, file } = historyOf(where);
-  if (file !== null) throw new Refusal(`${where} is a single file: give its directory.`);
-
+  const { dirs } = historyOf(where);
   await using open = openDirectory(dirs);
   const { directory } = open;
   const config = settingsOf(where, dirs);

@@ -8,7 +8,6 @@ import { forgetEarlierSettings } from "../../../host/config/membership-files.ts"
 import { commandLine } from "../../command-line.ts";
 import { stdout } from "../../output.ts";
 import { forgetVoters } from "../membership.ts";
-import { Refusal } from "../refusal.ts";
 import { historyOf, keepingOwner, openDirectory, votersOfConfig } from "./places.ts";
 import { lockStoppedServers } from "./running-server.ts";
 
@@ -30,9 +29,7 @@ export const forceNewEnsembleCommandLine = commandLine(
 
 /** Returns the exit code. */
 export async function forceNewEnsemble(where: string): Promise<number> {
-  const { dirs, file } = historyOf(where);
-  if (file !== null) throw new Refusal(`${where} is a single file: give the server's zoo.cfg.`);
-
+  const { dirs } = historyOf(where);
   const release = await lockStoppedServers([dirs], "force-new-ensemble");
   try {
     await using open = openDirectory(dirs);

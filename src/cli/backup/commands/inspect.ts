@@ -43,7 +43,7 @@ export const inspectCommandLine = commandLine(
 /** Makes the line for one result, either from its data for programs or from its text. */
 type Format = (row: Readonly<Record<string, unknown>>, text: string) => string;
 
-/** Returns the exit code: 1 if no txn wrote the node given with `--node`, otherwise 0. */
+/** Returns the exit code: 1 if a file is corrupt, or if no txn wrote the node of `--node`. */
 export async function inspect(
   where: string,
   options: OptionsOf<typeof inspectCommandLine>,
@@ -56,31 +56,56 @@ export async function inspect(
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
 
-  if (options.node !== undefined) {
-    const wasWritten = await printNodeHistory(directory, logs, options.node, format);
-    return wasWritten ? 0 : 1;
+  const showsTxns = options.txns || (file !== null && snapshot === undefined);
+  const showsTree = !showsTxns && options.node === undefined && (options.nodes || file !== null);
+  if (options.at !== undefined && (!showsTree || file !== null)) {
+    throw new Refusal("--at can be used only with --nodes, and only for a whole directory.");
   }
 
-  const isSingleLog = file !== null && snapshot === undefined;
-  if (options.txns || isSingleLog) {
-    await stdout.printLines(txnLines(directory, logs, format));
-  } else if (snapshot !== undefined) {
+  if (showsTree && snapshot !== undefined) {
     await stdout.printLines(nodeLines((await directory.treeIn(snapshot)).database, format));
-  } else if (options.nodes) {
+    return 0;
+  }
+  if (showsTree) {
     const at = options.at === undefined ? null : await momentOf(directory, options.at);
     const { database, zxid, remarks } = await directory.treeAt(at);
     for (const { message } of remarks) stderr.print(`${message}\n`);
     if (!options.json) stdout.print(`The tree at ${formatZxid(zxid)}:\n`);
     await stdout.printLines(nodeLines(database, format));
-  } else {
-    await stdout.printLines(summaryLines(directory, format));
+    return 0;
   }
-  return 0;
+
+  let isSuccess = true;
+  if (options.node !== undefined) {
+    isSuccess = await printNodeHistory(directory, logs, options.node, format);
+  } else if (showsTxns) {
+    await stdout.printLines(txnLines(directory, logs, format));
+  } else {
+    await stdout.printLines(
+      summaryLines(directory, format, () => {
+        isSuccess = false;
+      }),
+    );
+  }
+
+  const problems = stdout.isClosed ? [] : await directory.corruptionIn(logs);
+  for (const problem of problems) stderr.print(`${problem} The rest of that log is not shown.\n`);
+  return isSuccess && problems.length === 0 ? 0 : 1;
 }
 
-async function* summaryLines(directory: DataDirectory, format: Format): AsyncGenerator<string> {
+async function* summaryLines(
+  directory: DataDirectory,
+  format: Format,
+  onUnusable: () => void,
+): AsyncGenerator<string> {
   for (const snapshot of (await directory.snapshots()).reverse()) {
-    yield await snapshotSummary(directory, snapshot, format);
+    yield await snapshotSummary(directory, snapshot, format).catch((error: unknown) => {
+      if (!(error instanceof Refusal)) throw error;
+
+      onUnusable();
+      const { name: file, size: bytes } = snapshot;
+      return format({ file, bytes, problem: error.message }, error.message);
+    });
   }
   for (const log of await directory.logs()) yield await logSummary(directory, log, format);
 }
@@ -91,21 +116,16 @@ async function snapshotSummary(
   format: Format,
 ): Promise<string> {
   const { name, size } = file;
-  try {
-    const { database, showsUpTo } = await directory.treeIn(file);
+  const { database, showsUpTo } = await directory.treeIn(file);
 
-    const nodes = database.tree.descendantCount(database.tree.root) + 1;
-    const sessions = database.sessions.size;
-    const upTo = formatZxid(showsUpTo);
+  const nodes = database.tree.descendantCount(database.tree.root) + 1;
+  const sessions = database.sessions.size;
+  const upTo = formatZxid(showsUpTo);
 
-    return format(
-      { file: name, bytes: size, nodes, sessions, upTo },
-      `${name}  ${size} bytes  ${nodes} nodes, ${sessions} sessions, changes up to ${upTo}`,
-    );
-  } catch (error) {
-    if (!(error instanceof Refusal)) throw error;
-    return format({ file: name, bytes: size, problem: error.message }, error.message);
-  }
+  return format(
+    { file: name, bytes: size, nodes, sessions, upTo },
+    `${name}  ${size} bytes  ${nodes} nodes, ${sessions} sessions, changes up to ${upTo}`,
+  );
 }
 
 async function logSummary(directory: DataDirectory, log: LogFile, format: Format): Promise<string> {

@@ -5,6 +5,7 @@
  */
 import { chmodSync, existsSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { formatZxid, type ServerId, type Zxid } from "../../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../../common/io/disk-io.ts";
 import { loadConfig } from "../../../host/config/load-config.ts";
@@ -12,11 +13,13 @@ import { makeDirectory } from "../../../host/disk/directories.ts";
 import { checkLogDirectory, hasLostLog } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs, NodeDisk, OWNER_ONLY } from "../../../host/disk/disk.ts";
 import { copyPermissions, readIfThere, rejectsChmod } from "../../../host/disk/files.ts";
+import { refuseRenamedFiles } from "../../../host/disk/renamed-files.ts";
 import { environment } from "../../../host/environment.ts";
 import type { ServerPaths } from "../../../server/config/operator-advice.ts";
 import { storageConfig } from "../../../server/config/storage-config.ts";
 import { DiskClient } from "../../../server/persistence/disk-client.ts";
 import { originIn } from "../../../server/persistence/epoch-metadata.ts";
+import { parseLogName, parseSnapshotName } from "../../../server/persistence/file-names.ts";
 import {
   DEFAULT_STORAGE_CONFIG,
   type StorageConfig,
@@ -26,7 +29,8 @@ import { megabytes, showProgress } from "../../progress-line.ts";
 import { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 
-const LOG_OR_SNAPSHOT_NAME = /^(log|snapshot)\.[0-9a-f]+(\.gz|\.snappy)?$/i;
+/** Long enough for a server that is writing to its log to complete a txn. */
+const WRITE_MS = 300;
 
 /** The permission bits of a file's group and of all other users. */
 const GROUP_AND_OTHERS = 0o077;
@@ -41,6 +45,13 @@ export interface Place {
   readonly file: string | null;
 }
 
+/** The place exists, but no server has written to it yet. */
+export class NoData extends Refusal {}
+
+function isLogOrSnapshot(name: string): boolean {
+  return (parseLogName({ name, size: 0 }) ?? parseSnapshotName({ name, size: 0 })) !== null;
+}
+
 /**
  * Finds the snapshots and logs that a command-line argument refers to.
  *
@@ -49,25 +60,35 @@ export interface Place {
 export function placeOf(given: string): Place {
   if (!existsSync(given)) throw new Refusal(`${given} does not exist.`);
 
-  if (!statSync(given).isDirectory()) {
+  const isFile = !statSync(given).isDirectory();
+  const name = basename(given);
+  if (isFile && isLogOrSnapshot(name)) {
     const directory = dirname(given);
-    if (LOG_OR_SNAPSHOT_NAME.test(basename(given))) {
-      return { dirs: { data: directory, snap: directory, log: directory }, file: basename(given) };
-    }
-
-    // Any other file is taken for a zoo.cfg.
-    const { dataDir, dataLogDir } = loadConfig(given).config;
-    const dirs = diskDirs(dataDir, dataLogDir);
-    if (existsSync(dirs.snap) && existsSync(dirs.log)) return { dirs, file: null };
-    throw new Refusal(`The data directory that ${given} names has no snapshots or logs yet.`);
+    return { dirs: { data: directory, snap: directory, log: directory }, file: name };
+  }
+  if (isFile && /^(log|snapshot)\.[0-9a-f]+\b/i.test(name)) {
+    throw new Refusal(`${given} is not named like a log or a snapshot. Unpack or rename it.`);
   }
 
-  if (existsSync(join(given, "version-2"))) return { dirs: diskDirs(given, given), file: null };
-  if (readdirSync(given).some((name) => LOG_OR_SNAPSHOT_NAME.test(name))) {
-    return { dirs: { data: given, snap: given, log: given }, file: null };
-  }
+  // Any other file is taken for a zoo.cfg.
+  const dirs = isFile ? dirsOfConfig(given) : dirsOfDirectory(given);
+  refuseRenamedFiles(dirs);
+  return { dirs, file: null };
+}
 
-  throw new Refusal(
+function dirsOfConfig(file: string): DiskDirs {
+  const { dataDir, dataLogDir } = loadConfig(file).config;
+  const dirs = diskDirs(dataDir, dataLogDir);
+  if (existsSync(dirs.snap) && existsSync(dirs.log)) return dirs;
+
+  throw new NoData(`The data directory that ${file} names has no snapshots or logs yet.`);
+}
+
+function dirsOfDirectory(given: string): DiskDirs {
+  if (existsSync(join(given, "version-2"))) return diskDirs(given, given);
+  if (readdirSync(given).some(isLogOrSnapshot)) return { data: given, snap: given, log: given };
+
+  throw new NoData(
     `${given} is not a data directory: it has no version-2, no logs and no snapshots.`,
   );
 }
@@ -80,7 +101,8 @@ export function placeOf(given: string): Place {
  */
 export function historyOf(given: string, { mayLackLog = false } = {}): Place {
   const place = placeOf(given);
-  const isConfigFile = !statSync(given).isDirectory() && place.file === null;
+  if (place.file !== null) throw new Refusal(`${given} is a single file: give its directory.`);
+  const isConfigFile = !statSync(given).isDirectory();
 
   // Only a zoo.cfg shows that a log is lost: the log of a bare directory may just be elsewhere.
   if (mayLackLog && isConfigFile && hasLostLog(place.dirs)) return place;
@@ -188,7 +210,12 @@ export function openDirectory(dirs: DiskDirs): OpenDirectory {
   };
   const client: DiskClient = new DiskClient(() => ({ push }), { logger: () => {}, environment });
   const disk = new NodeDisk(dirs, (input) => client.input(input), OWNER_ONLY);
-  return { directory: new DataDirectory(client), [Symbol.asyncDispose]: () => disk.close() };
+  const withPaths = (message: string) =>
+    message.replace(/(?<!\S)(snap|log)(?=\/\w)/g, (_, area: "snap" | "log") => dirs[area]);
+  return {
+    directory: new DataDirectory(client, { withPaths, pause: () => sleep(WRITE_MS) }),
+    [Symbol.asyncDispose]: () => disk.close(),
+  };
 }
 
 /** Long work on a directory goes through its files from start to end, so that is its progress. */

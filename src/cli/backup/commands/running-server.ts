@@ -1,34 +1,9 @@
 /** Precautions for commands whose data directory may belong to a server that is still running. */
 import { readdirSync, readlinkSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { lockDirectories } from "../../../host/disk/directory-lock.ts";
 import type { DiskDirs } from "../../../host/disk/disk.ts";
-import type { StorageConfig } from "../../../server/persistence/storage-facts.ts";
-import { type Verdict, verdictOn } from "../damage.ts";
-import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
-
-/** Long enough for a server that is writing to its log to complete a txn. */
-const RETRY_DELAY_MS = 300;
-
-/**
- * Checks for damage in a directory whose server may be running. A log that grows while it is read
- * looks damaged, but at another place each time, so a failure is checked twice. `grows` tells that
- * the second check got further.
- */
-export async function verdictWhileRunning(
-  directory: DataDirectory,
-  config: StorageConfig,
-): Promise<Verdict & { readonly grows: boolean }> {
-  const verdict = await verdictOn(directory, config);
-  if (verdict.failure === null) return { ...verdict, grows: false };
-
-  await sleep(RETRY_DELAY_MS);
-  const again = await verdictOn(directory, config);
-  const grows = again.failure === null || again.reach > verdict.reach;
-  return { ...again, grows, failure: grows ? null : again.failure };
-}
 
 /**
  * Makes sure that the servers of these directories are stopped, and keeps them from starting.

@@ -81,10 +81,6 @@ export async function salvage(
 
   for (const where of given) await prepareIfEmpty(where);
   const places = given.map((where) => ({ where, ...historyOf(where, { mayLackLog: true }) }));
-  const single = places.find(({ file }) => file !== null);
-  if (single !== undefined) {
-    throw new Refusal(`${single.where} is a single file: give its directory.`);
-  }
   if (new Set(places.map(({ dirs }) => realpathSync(dirs.snap))).size < places.length) {
     throw new Refusal("The same directory is given twice. Give each server's directory once.");
   }
