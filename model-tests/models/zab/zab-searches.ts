@@ -179,7 +179,7 @@ export const ZAB_SEARCHES: readonly Search[] = [
     load: async () => syncTable(),
   },
   servingSearch("crash", {}, 20),
-  servingSearch("two txns", { txns: 2 }, 22),
+  servingSearch("two txns", { txns: 2 }, 25),
   servingSearch("no fault", { txns: 3, crashes: 0, epochs: 1 }, 32),
   servingSearch("earlier txn", { history: 1, epochs: 3, apacheLearners: true }, 26),
   servingSearch("any leader", { oracle: "any" }, 23),
