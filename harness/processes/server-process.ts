@@ -6,7 +6,7 @@
 
 import { EventEmitter } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa } from "execa";
 import { askFourLetterWord, modeOf } from "../../src/cli/four-letter-query.ts";
@@ -224,6 +224,11 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
         `The data of server ${this.id} cannot be deleted, because the server is still running`,
       );
     rmSync(this.filesDir, { recursive: true, force: true });
+  }
+
+  /** With its next start, this server lets a new ensemble begin without all its voters. */
+  declareNew(): void {
+    writeFileSync(join(dirname(this.filesDir), "initialize"), "");
   }
 
   /** Asks a four-letter word, such as `srvr`. */

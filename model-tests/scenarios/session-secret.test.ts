@@ -78,6 +78,7 @@ test.for([
 test("the secret is used as soon as the last member has run, and older sessions stay valid", async () => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
   const [first, second, late] = ensemble.servers as [SimServer, SimServer, SimServer];
+  first.disk.put("data", "initialize", Buffer.alloc(0));
   first.start();
   second.start();
   const older = await sessionAt(ensemble, first);

@@ -31,6 +31,7 @@ describe.skipIf(apacheClassPath === null)(
       }
       await old.stop();
 
+      added[0]!.declareNew();
       for (const server of added) server.start();
       const leader = await ensemble.leader();
       old.configure((zooCfg) => zooCfg.replaceAll("#server.", "server."));

@@ -1,0 +1,100 @@
+/** Servers without data, as real processes with the default settings. */
+import { cpSync } from "node:fs";
+import { expect, test } from "vitest";
+import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
+import { apacheClassPath, unless } from "../../harness/processes/installed.ts";
+import { zoetrope } from "../../harness/processes/launch.ts";
+import type { ServerProcess } from "../../harness/processes/server-process.ts";
+import { until } from "../../harness/processes/until.ts";
+import { connect } from "./one-session.ts";
+
+const hasApache = apacheClassPath !== null;
+const COMMAND = /: zoetrope (force-new-ensemble) (\S+) .*EMPTY_SERVER/;
+
+async function write({ address }: ServerProcess): Promise<void> {
+  await using zk = connect(address);
+  await zk.create("/precious", null);
+}
+
+async function expectWait(ensemble: Ensemble, who: string): Promise<void> {
+  for (const server of ensemble.running) {
+    await until(`server ${server.id} to say why it waits`, () => server.log.includes(who));
+    expect(await server.mode()).toBeNull();
+  }
+}
+
+async function expectData(ensemble: Ensemble): Promise<void> {
+  await ensemble.serves();
+  for (const { address } of ensemble.running) {
+    await using zk = connect(address);
+    await zk.sync("/");
+    expect(await zk.exists("/precious")).not.toBeNull();
+  }
+}
+
+for (const kind of ["zoetrope", "apache"] as const) {
+  const needs = kind === "apache" ? unless(hasApache, "Apache ZooKeeper") : "";
+
+  test.runIf(needs === "")(
+    `added servers wait for a standalone server of ${kind}${needs}`,
+    async () => {
+      await using ensemble = await startEnsemble({
+        servers: 3,
+        kind: [kind, "zoetrope", "zoetrope"],
+        settings: ["standaloneEnabled=true"],
+        start: false,
+      });
+      const [old, ...added] = ensemble.servers as [ServerProcess, ...ServerProcess[]];
+      old.configure((zooCfg) => zooCfg.replace(/^server\./gm, "#server."));
+      old.start();
+      await old.serves();
+      await write(old);
+      await old.stop();
+
+      for (const server of added) server.start();
+      await expectWait(ensemble, "Missing: server 1. Empty: server 2, 3.");
+
+      old.configure((zooCfg) => zooCfg.replaceAll("#server.", "server."));
+      old.start();
+      await expectData(ensemble);
+    },
+  );
+}
+
+test("an ensemble whose servers are emptied one after the other begins anew", async () => {
+  await using ensemble = await startEnsemble({ servers: 3 });
+  await write(ensemble.server(1));
+
+  for (const servers of [ensemble.servers.slice(0, 2), ensemble.servers.slice(2)]) {
+    await Promise.all(servers.map((server) => server.kill()));
+    for (const server of servers) {
+      server.wipe();
+      server.start();
+    }
+    if (servers.length === 2) await expectWait(ensemble, "Empty: server 1, 2.");
+  }
+
+  await ensemble.serves();
+  await write(ensemble.server(3));
+});
+
+test.for([1, 2])(
+  "a copy and two empty servers go on after the command of server %i",
+  async (id) => {
+    await using original = await startEnsemble({ servers: 3 });
+    await write(original.server(1));
+    await original.stopAll();
+
+    await using moved = await startEnsemble({ servers: 3, start: false });
+    cpSync(original.server(1).filesDir, moved.server(1).filesDir, { recursive: true });
+    moved.startAll();
+    await expectWait(moved, "Empty: server 2, 3.");
+
+    const server = moved.server(id);
+    await server.stop();
+    const { exitCode, output } = await zoetrope(...COMMAND.exec(server.log)!.slice(1));
+    expect(exitCode, output).toBe(0);
+    server.start();
+    await expectData(moved);
+  },
+);
