@@ -6,7 +6,7 @@
 
 import { EventEmitter } from "node:events";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { execa } from "execa";
 import { askFourLetterWord, modeOf } from "../../src/cli/four-letter-query.ts";
@@ -228,7 +228,8 @@ export class ServerProcess extends EventEmitter<ServerEvents> implements Machine
 
   /** With its next start, this server lets a new ensemble begin without all its voters. */
   declareNew(): void {
-    writeFileSync(join(dirname(this.filesDir), "initialize"), "");
+    mkdirSync(this.dataDir, { recursive: true });
+    writeFileSync(join(this.dataDir, "initialize"), "");
   }
 
   /** Asks a four-letter word, such as `srvr`. */

@@ -291,7 +291,7 @@ export function leadsByItsOwnConfiguration(context: ElectionContext, event: Noti
 /**
  * Whether the election alone shows that the elected leader has its witnesses. A vote tells only the
  * history of its candidate, so the other voters count as empty. A leader of Apache's does not check
- * for witnesses, so a follower that is none relies on this.
+ * for witnesses, so an empty follower relies on this.
  */
 export function showsWitnesses(context: ElectionContext, own: Standing): boolean {
   const { self, quorum, proposal, ballots, outOfElection } = context;

@@ -83,7 +83,7 @@ const ackWithoutPromise = {
 const withholdPromise = {
   guard: "acceptedEpochOfDoubtedLeader",
   target: "#peer.following.synchronization",
-  description: "This server is no witness, and its leader would not notice that.",
+  description: "This server is empty, and its leader would count it like any other.",
   actions: [
     peerSetup.assign({ acceptedEpoch: ({ context }) => context.newEpoch }),
     ackWithoutPromise,

@@ -367,13 +367,14 @@ export function standingsAfter(
 ): Standings {
   if (event.type === "LEARNER_JOINED" && event.voter) {
     // A FOLLOWERINFO from before a loss may arrive after the promise of the emptied server.
-    if (epochAcked.includes(event.from) && standings[event.from] === "empty") return standings;
+    if (epochAcked.includes(event.from)) return standings;
     return { ...standings, [event.from]: event.standing };
   }
-  if (event.type !== "EPOCH_ACKED" || standings[event.from] !== "member") return standings;
+  if (event.type !== "EPOCH_ACKED") return standings;
 
+  const isWitness = WORTH[standings[event.from] ?? "empty"].history === "witness";
   const hasNoHistory = event.currentEpoch === 0 || event.lastZxid === NO_ZXID;
-  return hasNoHistory ? { ...standings, [event.from]: "empty" } : standings;
+  return isWitness && hasNoHistory ? { ...standings, [event.from]: "empty" } : standings;
 }
 
 /**

@@ -45,6 +45,7 @@ test("a follower with a wrong address of its leader tries only a few times per s
   const [misled, second, third] = servers;
   const { port, connectedMs } = await stranger(0);
 
+  third.declareNew();
   second.start();
   third.start();
   expect(await ensemble.leader()).toBe(third);

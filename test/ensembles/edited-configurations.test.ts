@@ -82,7 +82,7 @@ describe.each([
       other.server(1).log.includes("Loaded the snapshot and the log"),
     );
 
-    // An empty server would have no vote, so the second member of the quorum is a copy too.
+    // An empty server would be no witness, so the second member of the quorum is a copy too.
     copyData(original.server(1), other.server(2));
     other.server(2).start();
     await other.serves(15_000);

@@ -56,6 +56,7 @@ test("with a leader that lacks the setting, only reads are offered", async () =>
     start: false,
     ownSettings: ({ id }) => (id === 1 ? [ON] : []),
   });
+  ensemble.server(3).declareNew();
   for (const id of [2, 3]) ensemble.server(id).start();
   await ensemble.serves();
   ensemble.server(1).start();
@@ -86,6 +87,7 @@ describe.skipIf(!hasApache)(
       const first = ensemble.server(1);
       const second = ensemble.server(2);
       const apache = ensemble.server(3);
+      second.declareNew();
       for (const server of [first, second]) server.start();
       await ensemble.serves();
       apache.start();

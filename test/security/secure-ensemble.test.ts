@@ -165,6 +165,7 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
       ServerProcess,
     ];
 
+    first.declareNew();
     for (const [pem, message] of [
       [unknown, 'its certificate for "foreign" was rejected'],
       [elsewhere, "it was issued for IP Address:192.0.2.1, not for 127.0.0.1"],

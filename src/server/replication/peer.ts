@@ -172,8 +172,8 @@ export class Peer implements ReconfigurablePeer {
     const standing = this.services.standing.current;
     const leads = leader === self;
 
-    const isWitness = WORTH[standing].history === "witness";
-    const doubtsLeader = !leads && !isWitness && !election.showsWitnesses(standing);
+    const isEmpty = WORTH[standing].history === "none";
+    const doubtsLeader = !leads && isEmpty && !election.showsWitnesses(standing);
     this.chart.send({
       type: "ELECTED",
       leader,
