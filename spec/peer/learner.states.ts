@@ -73,23 +73,6 @@ const refusals = [
   },
 ] as const;
 
-/** The action that joins the leader's epoch with a promise that no leader counts. */
-const ackWithoutPromise = {
-  type: "packet.send",
-  params: ({ context }: { context: PeerContext }) =>
-    ({ packet: "ACKEPOCH", epoch: EPOCH_ALREADY_ACCEPTED, zxid: reportedZxid(context) }) as const,
-} as const;
-
-const withholdPromise = {
-  guard: "acceptedEpochOfDoubtedLeader",
-  target: "#peer.following.synchronization",
-  description: "This server is empty, and its leader would count it like any other.",
-  actions: [
-    peerSetup.assign({ acceptedEpoch: ({ context }) => context.newEpoch }),
-    ackWithoutPromise,
-  ],
-} as const;
-
 /** Zab phase 1. `info` is the packet with which the learner introduces itself. */
 function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
   const toSynchronization =
@@ -146,8 +129,7 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
               target: "persistingAcceptedEpoch",
               actions: assign({
                 newEpoch: ({ event }) => event.epoch,
-                doubtsLeader: ({ context, event }) =>
-                  context.doubtsLeader && !event.checksWitnesses,
+                trustsLeader: ({ context, event }) => context.trustsLeader || event.checksWitnesses,
               }),
             },
             // The server has accepted this epoch before. Usually it has only lost its link, but the
@@ -156,7 +138,17 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
             {
               guard: "epochEqualsAccepted",
               target: toSynchronization,
-              actions: [assign({ newEpoch: ({ event }) => event.epoch }), ackWithoutPromise],
+              actions: [
+                assign({ newEpoch: ({ event }) => event.epoch }),
+                {
+                  type: "packet.send",
+                  params: ({ context }) => ({
+                    packet: "ACKEPOCH",
+                    epoch: EPOCH_ALREADY_ACCEPTED,
+                    zxid: reportedZxid(context),
+                  }),
+                },
+              ],
             },
             {
               target: toSettling,
@@ -178,25 +170,22 @@ function discovery(info: "FOLLOWERINFO" | "OBSERVERINFO") {
           params: ({ context }) => ({ epoch: context.newEpoch }),
         },
         on: {
-          ACCEPTED_EPOCH_WRITTEN: [
-            ...(info === "FOLLOWERINFO" ? [withholdPromise] : []),
-            {
-              guard: "acceptedEpochIsNewEpoch",
-              meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
-              target: toSynchronization,
-              actions: [
-                assign({ acceptedEpoch: ({ event }) => event.epoch }),
-                {
-                  type: "packet.send",
-                  params: ({ context }) => ({
-                    packet: "ACKEPOCH",
-                    epoch: context.currentEpoch,
-                    zxid: reportedZxid(context),
-                  }),
-                },
-              ],
-            },
-          ],
+          ACCEPTED_EPOCH_WRITTEN: {
+            guard: "acceptedEpochIsNewEpoch",
+            meta: info === "FOLLOWERINFO" ? implementing("promise") : {},
+            target: toSynchronization,
+            actions: [
+              assign({ acceptedEpoch: ({ event }) => event.epoch }),
+              {
+                type: "packet.send",
+                params: ({ context }) => ({
+                  packet: "ACKEPOCH",
+                  epoch: context.trustsLeader ? context.currentEpoch : EPOCH_ALREADY_ACCEPTED,
+                  zxid: reportedZxid(context),
+                }),
+              },
+            ],
+          },
         },
       },
     },

@@ -151,7 +151,7 @@ const rootState = peerSetup.createStateConfig({
             target: "following",
             actions: assign({
               leader: ({ event }) => event.leader,
-              doubtsLeader: ({ event }) => event.doubtsLeader ?? false,
+              trustsLeader: ({ event }) => !event.doubtsLeader,
             }),
           },
         ],

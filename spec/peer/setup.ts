@@ -67,8 +67,11 @@ export interface PeerContext extends PeerInput {
   /** How many roles in a row have ended within `BRIEF_ROLE_MS` of the start of their election. */
   readonly briefRoles: number;
 
-  /** At a learner: whether its promise must not count unless the leader checks for witnesses. */
-  readonly doubtsLeader: boolean;
+  /**
+   * At a learner: whether its promise may count. That of an empty server must not, unless the votes
+   * have shown that the leader has its witnesses, or the leader checks that itself.
+   */
+  readonly trustsLeader: boolean;
 
   /** At a learner: how many attempts to connect to its leader have failed. */
   readonly connectAttempts: number;
@@ -141,7 +144,7 @@ export type PeerEvent =
     }
 
   // --- From the election
-  /** See the context for `pastVoters` and `doubtsLeader`. */
+  /** The election has ended. `doubtsLeader`: see `trustsLeader` in the context. */
   | {
       readonly type: "ELECTED";
       readonly leader: ServerId;
@@ -481,10 +484,6 @@ export const peerSetup = setup({
     // Answers of the disk. A write of any other epoch is not the one that the chart waits for.
     acceptedEpochIsNewEpoch: ({ context, event }) =>
       event.type === "ACCEPTED_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
-    acceptedEpochOfDoubtedLeader: ({ context, event }) =>
-      context.doubtsLeader &&
-      event.type === "ACCEPTED_EPOCH_WRITTEN" &&
-      event.epoch === context.newEpoch,
     currentEpochIsNewEpoch: ({ context, event }) =>
       event.type === "CURRENT_EPOCH_WRITTEN" && event.epoch === context.newEpoch,
 
@@ -559,7 +558,7 @@ export const initialContext = (input: PeerInput): PeerContext => ({
   treeInDoubt: false,
   damaged: false,
   briefRoles: 0,
-  doubtsLeader: false,
+  trustsLeader: true,
   connectAttempts: 0,
   cannotListen: false,
   pastVoters: [],
@@ -573,7 +572,7 @@ export const initialContext = (input: PeerInput): PeerContext => ({
 export const forgetRole = peerSetup.assign({
   leader: null,
   newEpoch: 0 as Epoch,
-  doubtsLeader: false,
+  trustsLeader: true,
   connectAttempts: 0,
   cannotListen: false,
   pastVoters: [],
