@@ -186,6 +186,15 @@ const DOUBTED_LEADER = [
   { type: "ACCEPTED_EPOCH_WRITTEN", epoch: 2 },
 ];
 
+/** The leader has an empty follower, serves read-only clients, and then meets a witness. */
+const WAITING_LEADER = [
+  recoveredFrom({ ...USED, txns: 0 }),
+  electedEvent(2, recoveredFrom({ ...USED, txns: 0 }), { voters: [1, 2, 3], self: 2 }),
+  { type: "LEARNER_JOINED", from: 1, voter: true, acceptedEpoch: 0, standing: "empty" },
+  { type: "LEADER_MISSED" },
+  { type: "LEARNER_JOINED", from: 3, voter: true, acceptedEpoch: 1, standing: "member" },
+];
+
 function electionSetting(name: string, minPairs: number, variant: ElectionVariant): Setting {
   const { self, voters } = variant;
   return {
@@ -574,6 +583,16 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
         }),
         alphabet: () => [],
         seeds: [DOUBTED_LEADER],
+      },
+      {
+        ...peerSetting("a leader that waits for witnesses", 5, {
+          ...three,
+          self: 2,
+          kind: "participant",
+          disk: { ...USED, txns: 0 },
+        }),
+        alphabet: () => [],
+        seeds: [WAITING_LEADER],
       },
       peerSetting("a voter of five", 400, {
         ...three,

@@ -318,6 +318,22 @@ test.for([1, 3])("added servers wait for %i old ones, however long those load", 
   expect(added[0]!.server!.view.troubles()).toEqual([]);
 });
 
+test("a server that waits for its earlier voters names the command, and only that one", async () => {
+  const { ensemble, old, added } = await beforeGrowth(1, 3, 5);
+  const last = old[2]!;
+  stop(...old);
+  for (const server of [last, ...added]) server.start();
+  await ensemble.run(10_000);
+
+  expect(troublesOf(last)).toMatch(/Missing: server 1, 2\..*force-new-ensemble/);
+  expect(added.map(troublesOf)).toEqual(["", ""]);
+
+  stop(last);
+  await forgetVoters(directoryOn(last.disk));
+  last.start();
+  await ensemble.until(() => ensemble.serving().length === 3, 5000);
+});
+
 const FIRST_LEADERS = [
   { start: "new servers", from: 0, to: 3 },
   { start: "a standalone server that grows", from: 1, to: 3 },

@@ -112,6 +112,7 @@ test("a standalone server does not replace its history by that of an ensemble fo
   ensemble.start();
   await written(ensemble, "/alone");
 
+  ensemble.server(2).disk.put("data", "initialize", Buffer.alloc(0));
   for (const id of [2, 3]) {
     ensemble.relist(id, [1, 2, 3]);
     ensemble.server(id).start();

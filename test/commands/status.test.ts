@@ -123,3 +123,21 @@ test("a full tree raises an alarm on all servers, outlasts a restart, and can be
   await zk.delete("/first");
   await zk.create("/third", "data");
 });
+
+test("a server that waits for data says who is missing, and how to continue", async () => {
+  await using ensemble = await startEnsemble({
+    servers: 3,
+    start: false,
+    ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`],
+  });
+  const [first, second] = [ensemble.server(1), ensemble.server(2)];
+  for (const server of [first, second]) server.start();
+  await expect.poll(() => first.log).toContain("EMPTY_SERVER");
+
+  const { exitCode, problems } = await status(
+    first.address,
+    `--admin=127.0.0.1:${first.ports.admin}`,
+  );
+  expect(exitCode).toBe(3);
+  expect(problems.join()).toMatch(/Missing: server 3\. Empty: server 1, 2\..*force-new-ensemble/);
+});

@@ -157,12 +157,11 @@ function payloads(
         ...needed.map((from) => ({ type, from, voter: true }) as EventObject),
         ...(observer === undefined ? [] : [{ type, from: observer, voter: false } as EventObject]),
       ];
-    case "LEARNER_LEFT":
+    case "LEARNER_LEFT": {
       // The link broke before the learner introduced itself, or while the leader waits.
-      return [-1, ...(lacksWitnesses(context) ? context.joined : [])].map((from) => ({
-        type,
-        from,
-      }));
+      const waits = acceptedEpoch < newEpoch && lacksWitnesses(context);
+      return [-1, ...(waits ? context.joined : [])].map((from) => ({ type, from }));
+    }
 
     case "MEMBERSHIP_CHANGED": {
       const quorum = { voters: [...variant.voters, ...variant.observers] };

@@ -55,7 +55,8 @@ const made = new Map<DiskContent, FakeDisk>();
 export function diskWith(content: DiskContent): FakeDisk {
   let disk = made.get(content);
   if (disk === undefined) {
-    disk = content.txns === 0 ? new FakeDisk({ random: new Random(1) }) : writtenDisk(content);
+    disk =
+      content.acceptedEpoch === 0 ? new FakeDisk({ random: new Random(1) }) : writtenDisk(content);
     made.set(content, disk);
   }
   return disk.clone(LOSES_UNSYNCED);

@@ -20,6 +20,7 @@ import {
   writeInitialMessage,
   writeNotification,
 } from "../../../src/common/protocol/quorum/notification.ts";
+import { VERSION_LINE } from "../../../src/common/protocol/quorum/peer-version.ts";
 import { packetName } from "../../../src/common/protocol/quorum/quorum-packet.ts";
 import { COMMIT_MARK_FILE } from "../../../src/server/persistence/commit-mark.ts";
 import { type ChartEffect, type Obstacle, RecordingHarness, type Reference } from "../replay.ts";
@@ -616,9 +617,9 @@ export class PeerHarness extends RecordingHarness {
   }
 }
 
-/** The lineage in an introduction comes from the tree, of which the chart knows nothing. */
+/** The lineage and the standing in an introduction are not the peer chart's. */
 function hexWithoutLineage(data: Buffer | null): string {
-  const text = data?.toString("latin1").replace(/\n#lineage=.*/, "") ?? "";
+  const text = data?.toString("latin1").replace(/\n#(lineage|standing)=.*/g, "") ?? "";
   return Buffer.from(text, "latin1").toString("hex");
 }
 
@@ -639,7 +640,7 @@ function sentPacket(effect: ChartEffect, self: number): string {
   data.writeInt32BE(0x10000, 8);
   return (
     `${packet} ${makeZxid(epoch, 0)} ` +
-    `${data.toString("hex")}${Buffer.from("\n#secret=none\n#ensemble=none").toString("hex")}`
+    `${data.toString("hex")}${Buffer.from(`${VERSION_LINE}\n#secret=none\n#ensemble=none`).toString("hex")}`
   );
 }
 

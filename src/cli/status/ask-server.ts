@@ -17,6 +17,8 @@ import {
   withoutService,
 } from "./server-state.ts";
 
+const SERVICE_UNAVAILABLE = 503;
+
 export interface Access {
   /** Undefined for a plain connection to the client port. */
   readonly tls: ConnectionOptions | undefined;
@@ -47,19 +49,33 @@ export function askVitalsOfApache(server: ServerAddress, access: Access): Promis
  * @param admin `host:port`, or a URL
  * @throws an error whose message says why they cannot be read
  */
-export async function askVitals(admin: string, { tls, timeoutMs }: Access): Promise<Vitals> {
-  const url = new URL("/metrics", /^https?:\/\//.test(admin) ? admin : `http://${admin}`);
-
-  // Unlike `fetch`, these take the client's certificates, and any port.
-  const get = url.protocol === "https:" ? httpsGet : httpGet;
-  const response = await new Promise<IncomingMessage>((resolve, reject) => {
-    const options = { ...tls, agent: false, signal: AbortSignal.timeout(timeoutMs) };
-    get(url, options, resolve).on("error", reject);
-  });
-
+export async function askVitals(admin: string, access: Access): Promise<Vitals> {
+  const response = await askAdmin(admin, "/metrics", access);
   const vitals = vitalsIn(await text(response));
   if (vitals === null) throw new Error(`its response (HTTP ${response.statusCode}) has no metrics`);
   return vitals;
+}
+
+/** Why one of Zoetrope's servers is not ready, in its own words; null if it is ready. */
+export async function askWhyNotReady(admin: string, access: Access): Promise<string | null> {
+  const response = await askAdmin(admin, "/readyz", access);
+  const explanation = (await text(response)).trim();
+  return response.statusCode === SERVICE_UNAVAILABLE ? explanation : null;
+}
+
+function askAdmin(
+  admin: string,
+  path: string,
+  { tls, timeoutMs }: Access,
+): Promise<IncomingMessage> {
+  const url = new URL(path, /^https?:\/\//.test(admin) ? admin : `http://${admin}`);
+
+  // Unlike `fetch`, these take the client's certificates, and any port.
+  const get = url.protocol === "https:" ? httpsGet : httpGet;
+  return new Promise((resolve, reject) => {
+    const options = { ...tls, agent: false, signal: AbortSignal.timeout(timeoutMs) };
+    get(url, options, resolve).on("error", reject);
+  });
 }
 
 /** If a name has several addresses, there is an error for each. */

@@ -12,7 +12,14 @@ import {
   runnable,
   UsageError,
 } from "../command-line.ts";
-import { type Access, askState, askVitals, askVitalsOfApache, reasonOf } from "./ask-server.ts";
+import {
+  type Access,
+  askState,
+  askVitals,
+  askVitalsOfApache,
+  askWhyNotReady,
+  reasonOf,
+} from "./ask-server.ts";
 import { type Finding, formatReport, reportOn } from "./report.ts";
 
 const EXIT_CODES = { healthy: 0, degraded: 1, unavailable: 3 };
@@ -100,7 +107,9 @@ async function examine(
   if (state.role === "unreachable" || admin === undefined) return finding;
 
   try {
-    return { ...finding, ...(await askVitals(admin, access)) };
+    const vitals = await askVitals(admin, access);
+    const explanation = state.role === "not serving" ? await askWhyNotReady(admin, access) : null;
+    return { ...finding, ...vitals, explanation };
   } catch (error) {
     // Whoever names an AdminServer relies on its alarms. The usual one is only a guess.
     if (namedAdmin === undefined) return finding;

@@ -11,6 +11,8 @@ export interface Finding extends ServerState, Partial<Omit<Vitals, "alarms">> {
   readonly alarms: readonly string[] | null;
   /** Why they could not be read from an address that the user has named. */
   readonly unreadAlarms?: string;
+  /** What a server that does not serve says about that. */
+  readonly explanation?: string | null;
 }
 
 /** What `--json` prints. */
@@ -21,7 +23,7 @@ export interface Report {
   readonly servers: readonly Row[];
 }
 
-interface Row extends Omit<Finding, "zxid" | "problem" | "unreadAlarms"> {
+interface Row extends Omit<Finding, "zxid" | "problem" | "unreadAlarms" | "explanation"> {
   readonly epoch: number | null;
   readonly zxid: string | null;
   /** The number of txns by which the server is behind the leader; null if that is not known. */
@@ -71,8 +73,9 @@ function healthOf(findings: readonly Finding[], problems: readonly string[]): Re
   return problems.length === 0 ? "healthy" : "degraded";
 }
 
-function problemsOf({ address, problem, alarms, unreadAlarms }: Finding): string[] {
+function problemsOf({ address, problem, explanation, alarms, unreadAlarms }: Finding): string[] {
   const problems = problem === null ? [] : [`${address} ${problem}.`];
+  if (explanation) problems.push(`${address} says: ${explanation}`);
   if (unreadAlarms !== undefined) problems.push(`The alarms of ${address} ${unreadAlarms}.`);
   if (alarms !== null && alarms.length > 0) {
     problems.push(

@@ -245,7 +245,7 @@ export function adviceToObeyFiles(paths: ServerPaths): string {
 export const RAISE_FILE_LIMIT =
   "raise the limit of open files (ulimit -n, or LimitNOFILE in a unit of systemd)";
 
-/** The voters for which a leader waits, because together they are a quorum. */
+/** The voters for which a leader waits. A restored server counts as empty until it has joined. */
 export interface WaitForData {
   readonly absent: readonly ServerId[];
   readonly empty: readonly ServerId[];
@@ -260,7 +260,7 @@ export function explainWait({ absent, empty, mayBeNew }: WaitForData, paths: Ser
 
   const reason = mayBeNew
     ? "A new ensemble needs all its voters once, because a missing one may have data."
-    : "Together they are a quorum, which may have acknowledged writes that no other server has.";
+    : "They may have acknowledged writes that no other server has.";
   const remedy =
     absent.length > 0 ? "Start the missing servers." : "Check the empty ones' volumes.";
 

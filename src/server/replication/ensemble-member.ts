@@ -208,7 +208,12 @@ export class EnsembleMember {
       standing: this.standing,
       membership: this.membership,
       reaches: (id) => this.reaches(id),
-      peersWithoutEpoch: () => this.suspicion.withoutEpoch,
+      isLooking: () => this.suspicion.isLooking,
+      peersWithoutEpoch: () => {
+        // Apache's leader sends no heartbeats, but its vote shows its epoch.
+        const vote = this.election?.chart.context.proposal;
+        return [...this.suspicion.withoutEpoch, ...(vote?.peerEpoch === 0 ? [vote.leader] : [])];
+      },
     });
   }
 

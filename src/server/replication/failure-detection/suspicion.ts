@@ -263,7 +263,7 @@ export class Suspicion {
   }
 
   /** Whether this server is in need of a leader. */
-  get #isLooking(): boolean {
+  get isLooking(): boolean {
     const { peer, election, port } = this.#options;
     const awaitsLeader = peer.matches("following") && peer.hasTag("unanswered");
     if (!awaitsLeader) return election?.chart.matches("looking") === true;
@@ -278,7 +278,7 @@ export class Suspicion {
   /** What this server says about itself in its heartbeats. */
   #localStatus(): LocalStatus {
     const { peer } = this.#options;
-    const isLooking = this.#isLooking;
+    const { isLooking } = this;
     return {
       leader: peer.hasTag("hasRole") && !isLooking ? peer.context.leader : null,
       isLooking,

@@ -1,6 +1,6 @@
 /**
- * Tells the operator if this server's leader, which may be the server itself, has a quorum and
- * waits for servers with data (spec/ensemble/witnesses.ts).
+ * Tells the operator if a quorum of the servers in zoo.cfg is there, but waits for other servers
+ * with data (spec/ensemble/witnesses.ts).
  */
 import { WORTH } from "../../../../spec/ensemble/standing.ts";
 import { lacksWitnesses } from "../../../../spec/peer/setup.ts";
@@ -21,7 +21,10 @@ export interface WitnessWatchOptions {
   readonly membership: { readonly quorum: QuorumConfig };
   reaches(id: ServerId): boolean;
 
-  /** The members whose heartbeats show that they have no leader's history. */
+  /** Whether this server has no leader that knows of its election. */
+  isLooking(): boolean;
+
+  /** The members whose heartbeats or votes show that they have no leader's history. */
   peersWithoutEpoch(): readonly ServerId[];
 }
 
@@ -70,8 +73,9 @@ export class WitnessWatch {
   }
 
   get #wait(): WaitForData | null {
-    const { peer } = this.#options;
+    const { peer, isLooking } = this.#options;
     if (peer.matches("leading.discovery")) return this.#ownWait();
+    if (isLooking()) return this.#waitForEarlierVoters();
 
     const awaitsLeader =
       peer.matches("following.discovery.awaitingLeaderInfo") ||
@@ -92,10 +96,30 @@ export class WitnessWatch {
     return { absent, empty, mayBeNew: absent.length + empty.length === voters.length };
   }
 
+  /** After a change of zoo.cfg, an election needs a quorum of the earlier voters too. */
+  #waitForEarlierVoters(): WaitForData | null {
+    const { also = [], ...own } = this.#options.membership.quorum;
+    const wait = this.#asSeenFromHere();
+    const isAbsent = (id: ServerId) => wait.absent.includes(id);
+
+    const hasOwnQuorum = isQuorum(own, (id) => !isAbsent(id));
+    return hasOwnQuorum && also.some((quorum) => isQuorum(quorum, isAbsent)) ? wait : null;
+  }
+
   /** A follower is not told why its leader waits, but it sees the same servers. */
   #leadersWait(): WaitForData | null {
-    const { config, membership, standing, reaches, peersWithoutEpoch } = this.#options;
+    const { membership, peer } = this.#options;
     const { also = [], ...own } = membership.quorum;
+    const wait = this.#asSeenFromHere();
+
+    const isMissed = (id: ServerId) => wait.absent.includes(id) || wait.empty.includes(id);
+    const withholdsPromise = peer.context.newEpoch > 0 && !peer.context.trustsLeader;
+    const missesQuorum = [own, ...also].some((quorum) => isQuorum(quorum, isMissed));
+    return withholdsPromise || missesQuorum ? wait : null;
+  }
+
+  #asSeenFromHere(): WaitForData {
+    const { config, membership, standing, reaches, peersWithoutEpoch } = this.#options;
     const self = config.serverId;
 
     const isWitness = WORTH[standing.current].history === "witness";
@@ -103,9 +127,6 @@ export class WitnessWatch {
     const voters = votersOf(membership.quorum);
     const absent = voters.filter((id) => id !== self && !reaches(id));
     const empty = voters.filter((id) => withoutData.includes(id) && !absent.includes(id));
-
-    const isMissed = (id: ServerId) => absent.includes(id) || empty.includes(id);
-    if (![own, ...also].some((quorum) => isQuorum(quorum, isMissed))) return null;
-    return { absent, empty, mayBeNew: voters.every(isMissed) };
+    return { absent, empty, mayBeNew: absent.length + empty.length === voters.length };
   }
 }
