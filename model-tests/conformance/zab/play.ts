@@ -171,7 +171,11 @@ class Player {
     try {
       await this.#network.open();
       server.start();
-      for (const peer of this.#peers) peer.start();
+      for (const peer of this.#peers) {
+        // The paths begin the first epoch with a quorum, and not with all five servers.
+        peer.disk.put("data", "force-new-ensemble", Buffer.alloc(0));
+        peer.start();
+      }
       await this.#ballot().catch(() =>
         Promise.reject(
           new UsageError(

@@ -111,6 +111,7 @@ export class LeaderSide {
       case "COUNTER_EXHAUSTED":
         return this.#exhaust(context);
       case "LEADERSHIP_TRANSFERRED":
+        allowSideEvents(["LEARNER_LEFT"]);
         return this.#transferLeadership();
       case "ACK":
         return this.#ack();
