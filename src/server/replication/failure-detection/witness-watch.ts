@@ -75,12 +75,11 @@ export class WitnessWatch {
   get #wait(): WaitForData | null {
     const { peer, isLooking } = this.#options;
     if (peer.matches("leading.discovery")) return this.#ownWait();
-    if (isLooking()) return this.#waitForEarlierVoters();
 
     const awaitsLeader =
       peer.matches("following.discovery.awaitingLeaderInfo") ||
       peer.matches("following.synchronization.awaitingPlan");
-    return awaitsLeader ? this.#leadersWait() : null;
+    return isLooking() || awaitsLeader ? this.#waitAsSeenFromHere() : null;
   }
 
   #ownWait(): WaitForData | null {
@@ -96,37 +95,32 @@ export class WitnessWatch {
     return { absent, empty, mayBeNew: absent.length + empty.length === voters.length };
   }
 
-  /** After a change of zoo.cfg, an election needs a quorum of the earlier voters too. */
-  #waitForEarlierVoters(): WaitForData | null {
-    const { also = [], ...own } = this.#options.membership.quorum;
-    const wait = this.#asSeenFromHere();
-    const isAbsent = (id: ServerId) => wait.absent.includes(id);
-
-    const hasOwnQuorum = isQuorum(own, (id) => !isAbsent(id));
-    return hasOwnQuorum && also.some((quorum) => isQuorum(quorum, isAbsent)) ? wait : null;
-  }
-
-  /** A follower is not told why its leader waits, but it sees the same servers. */
-  #leadersWait(): WaitForData | null {
-    const { membership, peer } = this.#options;
+  /** Only a leader is told who has joined it. The other servers go by their election ports. */
+  #waitAsSeenFromHere(): WaitForData | null {
+    const { config, membership, peer, standing, reaches, isLooking, peersWithoutEpoch } =
+      this.#options;
     const { also = [], ...own } = membership.quorum;
-    const wait = this.#asSeenFromHere();
 
-    const isMissed = (id: ServerId) => wait.absent.includes(id) || wait.empty.includes(id);
-    const withholdsPromise = peer.context.newEpoch > 0 && !peer.context.trustsLeader;
-    const missesQuorum = [own, ...also].some((quorum) => isQuorum(quorum, isMissed));
-    return withholdsPromise || missesQuorum ? wait : null;
-  }
-
-  #asSeenFromHere(): WaitForData {
-    const { config, membership, standing, reaches, peersWithoutEpoch } = this.#options;
-    const self = config.serverId;
+    // Without a quorum, the servers wait as Apache's do, and no command would help.
+    const isAbsent = (id: ServerId) => id !== config.serverId && !reaches(id);
+    if (!isQuorum(own, (id) => !isAbsent(id))) return null;
 
     const isWitness = WORTH[standing.current].history === "witness";
-    const withoutData = [...(isWitness ? [] : [self]), ...peersWithoutEpoch()];
+    const withoutData = [...(isWitness ? [] : [config.serverId]), ...peersWithoutEpoch()];
+    const isMissed = (id: ServerId) => isAbsent(id) || withoutData.includes(id);
+
+    // After a change of zoo.cfg, the election itself needs a quorum of the earlier voters too.
+    const withholdsPromise = peer.context.newEpoch > 0 && !peer.context.trustsLeader;
+    const waits = isLooking()
+      ? also.some((quorum) => isQuorum(quorum, isAbsent))
+      : withholdsPromise || [own, ...also].some((quorum) => isQuorum(quorum, isMissed));
+    if (!waits) return null;
+
     const voters = votersOf(membership.quorum);
-    const absent = voters.filter((id) => id !== self && !reaches(id));
-    const empty = voters.filter((id) => withoutData.includes(id) && !absent.includes(id));
-    return { absent, empty, mayBeNew: absent.length + empty.length === voters.length };
+    return {
+      absent: voters.filter(isAbsent),
+      empty: voters.filter((id) => isMissed(id) && !isAbsent(id)),
+      mayBeNew: voters.every(isMissed),
+    };
   }
 }
