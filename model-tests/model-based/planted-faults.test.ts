@@ -47,6 +47,9 @@ describe("a changed guard is detected:", () => {
       guards: {
         isNewPromiseOfVoter: ({ event }) =>
           event.type === "EPOCH_ACKED" && event.voter && event.currentEpoch !== -1,
+        // Among three voters, the rule for servers without data would hide the change.
+        quorumAcceptedEpoch: ({ context }) =>
+          context.acceptedEpoch === context.newEpoch && context.epochAcked.length > 0,
       },
     });
     expect(await firstMismatch("peer", "a voter of three", machine)).toContain("EPOCH_ACKED");

@@ -207,7 +207,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await page.goto(`${INDEX}#leader/leading%20QUORUM_LOST`);
     await expect
       .poll(() => details().textContent())
-      .toMatch(/Effectslearners.close, role.settleIn some statesbroadcast.close/);
+      .toMatch(/Effectslearners.close, role.settleIn some statesreadOnly.close, broadcast.close/);
   });
 
   test("the wheel, dragging, buttons and keys zoom and pan, and a selection keeps the zoom", async () => {
