@@ -3,6 +3,7 @@ import type { Identity } from "../../../../spec/ensemble/identity.ts";
 import { type StandingEvent, standingMachine } from "../../../../spec/ensemble/standing.machine.ts";
 import type { Standing } from "../../../../spec/ensemble/standing.ts";
 import type { ServerId } from "../../../../spec/vocabulary.ts";
+import { assert } from "../../../common/assert.ts";
 import { compileTable, UNEXPECTED } from "../../../common/charts/compiled-table.ts";
 import { originIn, votersIn } from "../../persistence/epoch-metadata.ts";
 import type { RecoveredFact } from "../../persistence/storage-facts.ts";
@@ -37,8 +38,12 @@ export class OwnStanding {
   }
 
   send(event: StandingEvent): void {
-    const next = table.next(this.#state, table.columnOf(this.#state, event));
-    if (next !== UNEXPECTED) this.#state = next;
+    const column = table.columnOf(this.#state, event);
+    const next = table.next(this.#state, column);
+    if (next === UNEXPECTED) return;
+
+    assert(table.effects(this.#state, column).length === 0, "The standing chart has no effects.");
+    this.#state = next;
   }
 
   #hadOneVoter([voter, ...more]: readonly ServerId[]): boolean {
