@@ -130,7 +130,8 @@ test("a server that waits for data says who is missing, and how to continue", as
     start: false,
     ownSettings: ({ admin }) => ["admin.enableServer=true", `admin.serverPort=${admin}`],
   });
-  const [first, second] = [ensemble.server(1), ensemble.server(2)];
+  const first = ensemble.server(1);
+  const second = ensemble.server(2);
   for (const server of [first, second]) server.start();
   await expect.poll(() => first.log).toContain("EMPTY_SERVER");
 

@@ -638,10 +638,8 @@ function sentPacket(effect: ChartEffect, self: number): string {
   // FOLLOWERINFO or OBSERVERINFO: the server's id, the protocol version, and the ensemble's id.
   data.writeBigInt64BE(BigInt(self));
   data.writeInt32BE(0x10000, 8);
-  return (
-    `${packet} ${makeZxid(epoch, 0)} ` +
-    `${data.toString("hex")}${Buffer.from(`${VERSION_LINE}\n#secret=none\n#ensemble=none`).toString("hex")}`
-  );
+  const lines = Buffer.from(`${VERSION_LINE}\n#secret=none\n#ensemble=none`);
+  return `${packet} ${makeZxid(epoch, 0)} ${data.toString("hex")}${lines.toString("hex")}`;
 }
 
 const serverLine = (id: number): string => `server.${id}=s${id}:${QUORUM_PORT}:${ELECTION_PORT}`;
