@@ -36,6 +36,7 @@ export async function recordCoverage(): Promise<boolean> {
       ["election/new epoch", 60_000],
       ["servers/any fault", 400],
       ["servers/no quorum", 100],
+      ["disks/restored", 100],
       ["sessions/leases", 10_000],
       ["sessions/orders", 10_000],
       ["sessions/moves", 10_000],
