@@ -154,6 +154,7 @@ export class LeaderBroadcast {
     this.#links = [...links];
     for (const [id, zxid] of state.ackedUpTo) this.#ackedUpTo.set(id, zxid);
     this.#outstanding = [...state.outstanding];
+    this.#oldest = 0;
     this.#outstandingBytes = state.outstanding.reduce((sum, each) => sum + bytesOf(each), 0);
     this.#lastProposed = state.lastProposed;
     this.#lastOfEpoch = makeZxid(epochOf(state.lastProposed), LAST_COUNTER.value);
