@@ -1,3 +1,4 @@
+import { isVoter } from "../../../../spec/quorum.ts";
 import type { LeaderFailure } from "../../../../spec/suspicion/cluster-view.ts";
 import type { SuspicionEffect } from "../../../../spec/suspicion/suspicion.machine.ts";
 import type { Vote } from "../../../../spec/vocabulary.ts";
@@ -154,15 +155,15 @@ export class SuspicionEffects {
   }
 
   #recordPreVote(): void {
-    const { peer, floor } = this.#options;
+    const { config, membership, peer, floor } = this.#options;
     const epoch = peer.context.currentEpoch;
 
-    // A server that learns late of a new leader has had no part in its election. It would only
-    // delay the expiry of dead clients once more.
+    // Only a server that has a part in replacing the leader sets a floor. An observer, or a server
+    // that learns late of a new leader, would delay the expiry of dead clients for nothing.
     const isReplaced = this.#state
       .heartbeats()
       .some(({ heartbeat }) => heartbeat.isEstablished && heartbeat.currentEpoch > epoch);
-    if (!isReplaced) floor.preVoted(epoch);
+    if (!isReplaced && isVoter(membership.quorum, config.serverId)) floor.preVoted(epoch);
   }
 
   /**
