@@ -118,7 +118,9 @@ describe.skipIf(!hasApache)(
       // Apache has the last txn and the highest id, so it leads. An empty server gets its tree.
       await ensemble.killAll();
       first.wipe();
-      ensemble.startAll();
+      for (const server of [second, apache]) server.start();
+      await ensemble.serves();
+      first.start();
       await ensemble.serves();
       expect(await apache.mode()).toBe("leader");
       expect(await treeAt(first)).toEqual(tree);

@@ -31,7 +31,7 @@ export async function runWithSlowReader(command: TreeCommand, heapMib: number): 
     }
   });
 
-  await expectQuietEnd(command, child);
+  await expectQuietEnd(child, command.exitCode);
   if (times !== undefined) {
     assert.equal(found, times, `It has printed "${text}" ${found} times instead of ${times}.`);
   }
@@ -43,7 +43,9 @@ export async function runWithClosingReader(command: TreeCommand, heapMib: number
   const child = start(command, heapMib);
   await once(child.stdout, "readable");
   child.stdout.destroy();
-  await expectQuietEnd(command, child);
+
+  // The rest of a script is not run, and its caller must learn that.
+  await expectQuietEnd(child, command.input === undefined ? command.exitCode : 1);
 }
 
 function start({ argv: [file, ...args], input = "" }: TreeCommand, heapMib: number) {
@@ -57,9 +59,9 @@ function start({ argv: [file, ...args], input = "" }: TreeCommand, heapMib: numb
 }
 
 /** The error output is a pipe, so it must not get progress either. */
-async function expectQuietEnd(command: TreeCommand, child: ReturnType<typeof start>) {
+async function expectQuietEnd(child: ReturnType<typeof start>, expectedCode = 0) {
   const { exitCode, signal, stderr } = await child;
-  const isQuiet = exitCode === (command.exitCode ?? 0) && stderr === "";
+  const isQuiet = exitCode === expectedCode && stderr === "";
   assert(isQuiet, `It has ended with ${signal ?? exitCode}: ${stderr.slice(0, 1000)}`);
 }
 
