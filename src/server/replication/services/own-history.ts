@@ -57,9 +57,6 @@ export interface OwnHistoryOptions {
   readonly logger: Logger;
 }
 
-/** After this many leaders of too early an epoch, a learner pauses between its attempts to join. */
-const MAX_QUICK_ATTEMPTS = 10;
-
 export class OwnHistory implements RoleHistory {
   readonly #options: OwnHistoryOptions;
 
@@ -71,10 +68,7 @@ export class OwnHistory implements RoleHistory {
   /** The servers that this one does not vote for, and until when in monotonic ms. */
   readonly #avoided = new Map<ServerId, number>();
 
-  /** How often this server has met a leader of too early an epoch, since it has last had one. */
-  #outdatedLeaders = 0;
-
-  /** The latest such epoch, and when it will be reported, in monotonic ms. */
+  /** The epoch of a leader that is too early, and when that is reported, in monotonic ms. */
   #outdated: { readonly epoch: Epoch; reportAtMs: number } | null = null;
 
   constructor(options: OwnHistoryOptions) {
@@ -128,7 +122,6 @@ export class OwnHistory implements RoleHistory {
 
   accepted(): void {
     this.#avoided.clear();
-    this.#outdatedLeaders = 0;
     this.#outdated = null;
   }
 
@@ -197,11 +190,6 @@ export class OwnHistory implements RoleHistory {
 
   leaderIsOutdated(leader: ServerId, epoch: Epoch, currentEpoch: Epoch): void {
     const { config, environment, logger } = this.#options;
-
-    // After a failed election this happens once or twice, and the next election fixes it.
-    this.#outdatedLeaders++;
-    if (this.#outdatedLeaders < MAX_QUICK_ATTEMPTS) return;
-    this.#avoided.set(leader, environment.monotonicMs() + config.tickTimeMs / 2);
 
     // A deposed leader is outdated too, but only until it notices that it has lost its quorum.
     const nowMs = environment.monotonicMs();
