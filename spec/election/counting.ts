@@ -9,13 +9,12 @@
  * Servers can have different configurations while the membership changes. A notification then also
  * carries the quorum rule of its sender.
  */
-import { type Standing, standingShownBy } from "../ensemble/standing.ts";
+import { hasVote, type Standing, standingShownBy } from "../ensemble/standing.ts";
 import { hasWitnesses } from "../ensemble/witnesses.ts";
 import { isQuorum, isVoter, type QuorumConfig, votersOf } from "../quorum.ts";
 import {
   type Epoch,
   epochOf,
-  NO_ZXID,
   type PeerState,
   type ServerId,
   type Vote,
@@ -108,13 +107,13 @@ export type Notification = Extract<ElectionEvent, { type: "NOTIFICATION" }>;
  */
 function eligibleCandidates(context: ElectionContext, event: Notification): QuorumConfig {
   const { quorum, self } = context;
-  const { leader, zxid } = event.vote;
+  const { leader } = event.vote;
   const known =
     event.quorum === undefined
       ? quorum
       : { ...quorum, also: [...(quorum.also ?? []), event.quorum] };
 
-  const isVouchedFor = event.state === "LOOKING" && zxid !== NO_ZXID && leader !== self;
+  const isVouchedFor = event.state === "LOOKING" && hasVote(event.vote) && leader !== self;
   return isVouchedFor && !isVoter(known, leader) ? { voters: [leader] } : known;
 }
 
@@ -138,7 +137,7 @@ export function isAmongNonVoters({ quorum, self }: ElectionContext, event: Notif
 
 /** Whether the vote may count towards a quorum: it is eligible, and its candidate has a history. */
 export function isValidVote(context: ElectionContext, event: Notification): boolean {
-  return isEligibleVote(context, event) && event.vote.zxid !== NO_ZXID;
+  return isEligibleVote(context, event) && hasVote(event.vote);
 }
 
 /**
@@ -146,7 +145,7 @@ export function isValidVote(context: ElectionContext, event: Notification): bool
  * until the others have elected a leader, and joins that leader (ZOOKEEPER-261, -2325).
  */
 export function hasLostHistory({ quorum, self, initialVote }: ElectionContext): boolean {
-  return isVoter(quorum, self) && initialVote.zxid === NO_ZXID;
+  return isVoter(quorum, self) && !hasVote(initialVote);
 }
 
 // --- Votes of looking servers
@@ -317,7 +316,7 @@ export function showsWitnesses(context: ElectionContext, own: Standing): boolean
  * must not count for that, or the two could give up the last copies of a txn.
  */
 export function isNoWitnessFor({ initialVote }: ElectionContext, { vote }: Notification): boolean {
-  return initialVote.peerEpoch <= 0 && vote.zxid === NO_ZXID;
+  return initialVote.peerEpoch <= 0 && !hasVote(vote);
 }
 
 /**

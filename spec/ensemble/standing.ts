@@ -46,6 +46,11 @@ export function standingShownBy({ peerEpoch, zxid }: Pick<Vote, "peerEpoch" | "z
   return zxid > 0 ? "ranAlone" : "empty";
 }
 
+/** Whether a server helps to elect anybody, if its vote or its heartbeat names this history. */
+export function hasVote(history: Pick<Vote, "peerEpoch" | "zxid">): boolean {
+  return WORTH[standingShownBy(history)].votesFor !== "nobody";
+}
+
 /**
  * Whether a server takes notice of a vote or a heartbeat for this candidate. (One that votes for
  * nobody must still answer them.) A restored server does not vote for the history that the operator

@@ -14,8 +14,9 @@
  * leaders in "Omni-Paxos" (EuroSys 2023), section 5.
  */
 import { beats } from "../election/vote-order.ts";
+import { hasVote } from "../ensemble/standing.ts";
 import { canLead, isQuorum, isVoter, type QuorumConfig } from "../quorum.ts";
-import { type Epoch, NO_ZXID, type ServerId, type Vote, type Zxid } from "../vocabulary.ts";
+import type { Epoch, ServerId, Vote, Zxid } from "../vocabulary.ts";
 
 /** What a server knows about itself, whatever the others say. */
 export interface LocalStatus {
@@ -222,8 +223,8 @@ function isQuorumConnected(view: ClusterView): boolean {
  * which a server that has lost its history cannot. Nor can one that waits for its disk: if all
  * disks hang, a new leader could not store its epoch, and reads would stop too.
  */
-function canVote({ disk, zxid }: LocalStatus): boolean {
-  return disk === "works" && zxid !== NO_ZXID;
+function canVote({ disk, zxid, currentEpoch }: LocalStatus): boolean {
+  return disk === "works" && hasVote({ zxid, peerEpoch: currentEpoch });
 }
 
 // --- A server that has a leader
@@ -327,7 +328,7 @@ function electionVerdict(view: ClusterView): Verdict {
 
   // A damaged server gives up its files as soon as it has a leader, so one peer's word is not
   // enough for it. Nor could it help that leader, because its promise does not count.
-  if (own.zxid === NO_ZXID) return { type: "NO_LEADER" };
+  if (!hasVote(voteFor(self, own))) return { type: "NO_LEADER" };
   if (leader !== undefined) return { type: "CANDIDATE_FOUND", vote: voteFor(leader.id, leader) };
 
   // Otherwise this server is the candidate, if it is the best of those that could be elected.

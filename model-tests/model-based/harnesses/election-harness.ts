@@ -7,7 +7,6 @@ import type { AnyMachineSnapshot, EventObject } from "xstate";
 import {
   type ElectionContext,
   type ElectionEvent,
-  hasLostHistory,
 } from "../../../spec/election/counting.ts";
 import {
   type Epoch,
@@ -348,13 +347,7 @@ export class ElectionHarness extends RecordingHarness {
       case "notification.answer": {
         const answer = effect["vote"] as Vote;
         const state = effect["settled"] === true ? this.#settledState(answer) : "LOOKING";
-
-        // A follower without a history is no witness for its leader until it has that leader's.
-        const awaitsHistory =
-          state === "FOLLOWING" &&
-          chart.matches("settled.awaitingEpoch") &&
-          hasLostHistory(chart.context as unknown as ElectionContext);
-        const observes = awaitsHistory || effect["observes"] === true;
+        const observes = effect["observes"] === true;
         return this.#sends(effect["to"] as number, answer, observes ? "OBSERVING" : state);
       }
 

@@ -4,7 +4,7 @@
  * start to the end of the process, because a server that has a leader still answers servers that
  * are looking for one. Production and the model checker use this same class.
  */
-import { hasLostHistory, showsWitnesses } from "../../../../spec/election/counting.ts";
+import { showsWitnesses } from "../../../../spec/election/counting.ts";
 import {
   type ElectionEffect,
   electionMachine,
@@ -127,11 +127,6 @@ export class ElectionRole implements RoleElection {
     // A leader that has stepped down votes again only when its disk is idle. If it went on saying
     // LEADING, others would try to join it again and again, for as long as that disk hangs.
     if (vote.leader === self && !this.#services.isBetweenRoles?.()) return "LEADING";
-
-    // A damaged server gives up its files when a quorum names a leader. A server that has no
-    // history itself must not count for that, or the two could give up the last copies of a txn.
-    const awaitsHistory =
-      this.chart.matches("settled.awaitingEpoch") && hasLostHistory(this.chart.context);
-    return isVoter(quorum, self) && !awaitsHistory ? "FOLLOWING" : "OBSERVING";
+    return isVoter(quorum, self) ? "FOLLOWING" : "OBSERVING";
   }
 }
