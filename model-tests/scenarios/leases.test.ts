@@ -120,7 +120,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
  * all times.
  */
 async function holdLock({ at, inject, saved }: Fault, seed: number): Promise<string[]> {
-  const timeoutMs = [6000, 4000, 18_000][seed % 3]!;
+  const timeoutMs = [6000, 4000, 18_000, 10_000, 10_000][seed % 5]!;
   let session = -1n as SessionId;
   let answeredMs = 0;
 
@@ -214,6 +214,35 @@ test.for([
     wrong.push(...(await holdLock(FAULTS[fault]!, seed)));
   }
   expect(wrong).toContain(twoHolders);
+});
+
+test("a leader that is cut off for 2.5 s disconnects no holder with a timeout of 10 s", async () => {
+  for (const seed of testSeeds(SEEDS, SEED)) {
+    // With the default of 2 s, such a cut sometimes leads to an election.
+    const config = "zoetrope.suspectAfter=3000";
+    const ensemble = new ScenarioEnsemble({ seed, servers: 3, syncLimit: 5, config });
+    ensemble.start();
+    await ensemble.until(() => ensemble.serving().length === 3, 10_000);
+
+    // The holders are spread over the servers, and over the time between two pings.
+    const states: string[] = [];
+    for (let at = 0; at < 20; at++) {
+      const servers = `${ensemble.servers[at % 3]!.name}:2181`;
+      const holder = ensemble.client({ servers, timeoutMs: 10_000 });
+      await ensemble.get(holder.create(`/lock${at}`, "", { ephemeral: true }));
+      holder.onState((state) => states.push(state));
+      await ensemble.run(10_000 / 3 / 20);
+    }
+    await ensemble.run(10_000 * (1 + ensemble.random.next()));
+
+    const leader = ensemble.leader()!;
+    for (const { name } of ensemble.servers) {
+      ensemble.network.stall(leader.name, name, 2500);
+      ensemble.network.stall(name, leader.name, 2500);
+    }
+    await ensemble.run(15_000);
+    expect({ seed, states }).toEqual({ seed, states: [] });
+  }
 });
 
 test("a standalone server does not count the time in which it stood still against sessions", async () => {

@@ -29,7 +29,7 @@ import type { SessionId } from "../vocabulary.ts";
  * The activity of a client may wait this long for a report, so that many clients share one. The
  * answer to a ping waits too if the lease is old; any other answer makes the report due at once.
  */
-export const REPORT_WITHIN = 1 / 12;
+export const REPORT_WITHIN = 1 / 40;
 
 /** A younger lease needs no report yet. From this age on, a busy client would soon have to wait. */
 export const RENEW_FROM = 1 / 6;
@@ -37,8 +37,11 @@ export const RENEW_FROM = 1 / 6;
 /** Up to this age the client may be answered, since it then believes in its session until T. */
 export const ANSWER_UNTIL = 1 / 3;
 
-/** At this age an owner is disconnected. It has the rest of T to find a server with a leader. */
-export const SEND_AWAY_FROM = 1 / 2;
+/**
+ * At this age an owner is disconnected, if a confirmation is overdue. A client that only pings
+ * gives up at the same time. It has the rest of T to find a server with a leader.
+ */
+export const SEND_AWAY_FROM = 2 / 3;
 
 /** The time that the leader has to confirm a report. */
 export const CONFIRM_WITHIN = 1 / 6;
@@ -52,39 +55,11 @@ const CLIENT_WAITS = 2 / 3;
  */
 const RESET_FROM = 7 / 8;
 
-/** The report and its confirmation must leave the client time, which gives up at 2T/3. */
-const REPORT_AND_CONFIRM_WITHIN = 0.3;
-
-/** A pause of the leader that should disconnect no owner, as a fraction of `patienceMs`: 1.2 s. */
-const BRIEF_PAUSE = 3 / 5;
-
 /**
  * A check looks at every session, so deadlines that lie closer together than this share one. It is
  * a fraction of the shortest timeout that the server grants.
  */
 const CHECK_EVERY = 1 / 100;
-
-/**
- * How long the leader may take to confirm a report, for a session with this timeout. A short
- * session waits out a pause of the leader, as far as it can afford that. A leader whose last
- * confirmation was late is slow and not dead, so it gets twice the time that it needed then.
- * @param patienceMs the longest delay that the settings regard as normal
- */
-export function confirmLimitMs(
-  timeoutMs: number,
-  patienceMs: number,
-  lastConfirmationMs: number,
-): number {
-  const forPauseMs = Math.min(patienceMs * BRIEF_PAUSE, timeoutMs * REPORT_AND_CONFIRM_WITHIN);
-  const forSlowLeaderMs = Math.min(2 * lastConfirmationMs, timeoutMs * SEND_AWAY_FROM);
-  return Math.max(timeoutMs * CONFIRM_WITHIN, forPauseMs, forSlowLeaderMs);
-}
-
-/** How long the activity of an owner may wait for a report: what its confirmation leaves over. */
-export function ownersReportLimitMs(timeoutMs: number, patienceMs: number): number {
-  const leftMs = timeoutMs * REPORT_AND_CONFIRM_WITHIN - confirmLimitMs(timeoutMs, patienceMs, 0);
-  return Math.min(timeoutMs * REPORT_WITHIN, leftMs);
-}
 
 /** What the guards ask about one connection. Each time is the number of ms since its event. */
 export interface LeaseQuestion {

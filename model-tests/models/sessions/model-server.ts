@@ -95,7 +95,6 @@ export class ModelServer {
       settings: {
         tickTimeMs: TICK_MS,
         syncLimitMs: SYNC_LIMIT_MS,
-        patienceMs: TICK_MS,
         minSessionTimeoutMs: TIMEOUT_MS,
         localSessionsEnabled: hasLocalSessions,
         localSessionsUpgradingEnabled: hasLocalSessions,

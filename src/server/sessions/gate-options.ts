@@ -109,9 +109,6 @@ export interface Clients<C> {
 interface GateSettings {
   readonly tickTimeMs: number;
   readonly syncLimitMs: number;
-
-  /** The longest delay that the settings regard as normal. */
-  readonly patienceMs: number;
   readonly minSessionTimeoutMs: number;
   readonly localSessionsEnabled: boolean;
   readonly localSessionsUpgradingEnabled: boolean;

@@ -86,13 +86,13 @@ test("a confirmation counts from when the reported client was heard, however lat
   expect(client.replies()).toEqual([]);
 });
 
-test("without a confirmation, an owner is sent away after half of its timeout, and cannot come back", () => {
+test("without a confirmation, an owner is sent away after 2/3 of its timeout, and cannot come back", () => {
   const { server, client, wait, tick } = follower();
 
   server.pass(1000);
   client.ask(...ping);
   tick();
-  wait(1999);
+  wait(2999);
   expect(client.closed).toBe(false);
 
   wait(1);
@@ -115,7 +115,7 @@ describe.for([false, true])("with localSessionsEnabled=%s,", (isEnabled) => {
     Object.assign(server, { isBehind: true });
     client.ask(...ping);
     tick();
-    wait(3000);
+    wait(4000);
 
     const [ofSession, warning] = server.logMessages.slice(-2).map(({ message }) => message);
     expect(ofSession).toContain("this server is too far behind its leader");
@@ -156,7 +156,7 @@ test("the deadlines of a thousand owners share their checks", () => {
   for (const [i, client] of clients.entries()) client.ask(...create(`/${i}`, EPHEMERAL));
   server.service.suspend(10_000);
   server.endTurn();
-  expect(wait(2525)).toBeLessThan(25);
+  expect(wait(3375)).toBeLessThan(25);
   expect(clients.filter(({ closed }) => !closed).length, "open connections").toBe(0);
 });
 
@@ -274,23 +274,6 @@ describe("a client without ephemeral nodes", () => {
     expect(client.closed).toBe(true);
   });
 
-  test.for(["without", "despite"])(
-    "is sent away if its write has had no answer for half of its timeout, %s crst",
-    (crst) => {
-      const { server, client, wait } = unconfirmed();
-      server.immediate = false;
-      client.ask(...setData("/", "x"));
-      if (crst === "despite") {
-        for (const { counters } of server.service.connections()) counters.reset();
-      }
-
-      wait(2900);
-      expect(client.closed).toBe(false);
-      wait(200);
-      expect(client.closed).toBe(true);
-    },
-  );
-
   test("needs a lease while its move is not applied, since it may own a node by then", () => {
     const { server, client, wait, confirm } = follower("nothing");
     server.revalidates = false;
@@ -329,7 +312,7 @@ describe("a client without ephemeral nodes", () => {
     expect(client.ask(...remove("/lock"))).toHaveLength(1);
   });
 
-  test("is reported within a twelfth of its timeout, if the next half tick is later", () => {
+  test("is reported within a fortieth of its timeout, if the next half tick is later", () => {
     const { client, wait, tick, confirm, reports } = follower("nothing");
     wait(2000);
     tick();
@@ -337,7 +320,7 @@ describe("a client without ephemeral nodes", () => {
     reports.length = 0;
 
     client.ask(...ping);
-    wait(499);
+    wait(149);
     expect(reports).toEqual([]);
     wait(1);
     expect(reports).toEqual([1]);

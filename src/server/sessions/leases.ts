@@ -5,13 +5,11 @@
  */
 import {
   CONFIRM_WITHIN,
-  confirmLimitMs,
   type LeaseEffect,
   type LeaseEvent,
   type LeaseHot,
   type LeaseQuestion,
   leaseRenewalMachine,
-  ownersReportLimitMs,
   RENEW_FROM,
   REPORT_WITHIN,
   type ResponseQuestion,
@@ -93,9 +91,6 @@ export class Leases<C extends SessionConnection> {
   /** Monotonic time since which this server waits for a confirmation, or for a leader. */
   private waitBeganMs = 0;
 
-  /** How long the current leader took for its last confirmation. */
-  private lastWaitMs = 0;
-
   /** Monotonic time of the last `tick`. */
   private lastTickMs = 0;
 
@@ -128,7 +123,6 @@ export class Leases<C extends SessionConnection> {
   /** A role starts, or with null, ends. */
   serve(upstream: Upstream | null): void {
     this.upstream = upstream;
-    this.lastWaitMs = 0;
 
     if (upstream === null) {
       this.send({ type: "ROLE_ENDED" });
@@ -167,8 +161,7 @@ export class Leases<C extends SessionConnection> {
 
   /** When the leader has had enough time to confirm, for a session with this timeout. */
   #leaderOverdueMs(timeoutMs: number): number {
-    const { patienceMs } = this.#options.settings;
-    return this.waitBeganMs + confirmLimitMs(timeoutMs, patienceMs, this.lastWaitMs);
+    return this.waitBeganMs + timeoutMs * CONFIRM_WITHIN;
   }
 
   /** A client has asked for a session, so there is one more deadline. */
@@ -335,12 +328,11 @@ export class Leases<C extends SessionConnection> {
     lease.isListed = true;
     this.active.push(connection);
 
-    // With the usual settings, the next half tick is early enough for a timeout of 12 s or more.
     const { settings, timers } = this.#options;
-    const limitMs = this.#needsLease(connection)
-      ? ownersReportLimitMs(timeoutMs, settings.patienceMs)
-      : timeoutMs * REPORT_WITHIN;
-    const dueMs = Math.max(lastActiveMs + limitMs, lease.fromMs + timeoutMs * RENEW_FROM);
+    const dueMs = Math.max(
+      lastActiveMs + timeoutMs * REPORT_WITHIN,
+      lease.fromMs + timeoutMs * RENEW_FROM,
+    );
     if (dueMs >= Math.min(this.lastTickMs + settings.tickTimeMs / 2, this.earlyReportMs)) return;
 
     this.earlyReportMs = dueMs;
@@ -367,7 +359,6 @@ export class Leases<C extends SessionConnection> {
   /** The leader has confirmed the report. `expiring` is null if it does not name those sessions. */
   #extend(expiring: readonly SessionId[] | null): void {
     const nowMs = this.#nowMs;
-    this.lastWaitMs = nowMs - this.waitBeganMs;
 
     for (const connection of this.reported.splice(0)) {
       if (expiring?.includes(connection.sessionId)) {
@@ -424,28 +415,22 @@ export class Leases<C extends SessionConnection> {
   /**
    * An owner is disconnected when its lease is old and the leader has had enough time to confirm a
    * report. For a client that waits to resume its session, only the second condition counts. One
-   * that waits for a new session has nothing to lose, and stays as long as a reader.
+   * that waits for a new session has nothing to lose, and stays as long as any other client.
    */
   #deadlineOf(connection: C, nowMs: number): number {
-    const { timeoutMs, lease, lastReplyMs } = connection;
+    const { timeoutMs, lease } = connection;
     const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
     if (connection.awaitsSession && !connection.createsSession) return leaderOverdueMs;
 
     const leaseOldMs = lease.fromMs + timeoutMs * SEND_AWAY_FROM;
     if (this.#needsLease(connection)) return Math.max(leaseOldMs, leaderOverdueMs);
 
-    // A client whose write is stuck gets no answers, so it is better off at another server too.
-    if (connection.isBusy) {
-      const waitedLongMs = lastReplyMs + timeoutMs * SEND_AWAY_FROM;
-      return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
-    }
-
-    // A reader stays exactly as long as at an Apache learner, which lets its clients go when the
+    // Any other client stays as long as at an Apache learner, which lets its clients go when the
     // leader has been silent for syncLimit. Waiting for the next leader could cost its session.
     const leaderHeardMs = this.upstream?.leaderHeardMs ?? Number.POSITIVE_INFINITY;
     const deadlineMs = leaderHeardMs + this.#options.settings.syncLimitMs;
 
-    // It is looked at again before that, because it may have written by then.
+    // It is looked at again before that, because it may be an owner by then.
     return Math.min(deadlineMs, nowMs + timeoutMs * CONFIRM_WITHIN);
   }
 }
