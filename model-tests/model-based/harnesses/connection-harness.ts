@@ -16,7 +16,6 @@ import type {
 import type { SessionId } from "../../../spec/vocabulary.ts";
 import { AddWatchMode } from "../../../src/common/protocol/opcodes.ts";
 import type { Txn } from "../../../src/common/protocol/txn.ts";
-import { OVERFLOW_BYTES } from "../../../src/server/requests/connection/client-connection.ts";
 import {
   connectionTable,
   isServed,
@@ -43,6 +42,7 @@ export const PATHS_TO_OVERFLOW = [[], ["LAST_REQUEST"]].map((between) =>
 
 /** The size of a node of which a few unread replies make the server pause the connection. */
 const FLOOD_BYTES = 900_000;
+const CLIENT_MEMORY_BYTES = 16 * 2 ** 20;
 const SILENCE_MS = 100_000;
 const LOGIN = op.auth("digest", "ann:secret");
 const GARBAGE = Buffer.from("ffffffff", "hex");
@@ -73,7 +73,10 @@ export class ConnectionHarness extends RecordingHarness {
 
   constructor({ returns, enforced, watches = false }: ConnectionVariant) {
     super();
-    this.#server = new QuietServer({ enforcedAuthSchemes: enforced ? ["digest"] : [] });
+    this.#server = new QuietServer({
+      enforcedAuthSchemes: enforced ? ["digest"] : [],
+      clientMemoryBytes: CLIENT_MEMORY_BYTES,
+    });
 
     // Only the owner of an ephemeral node loses its connection with its lease.
     this.#server.database.ownsEphemerals = (sessionId) => sessionId !== 0n;
@@ -268,16 +271,17 @@ export class ConnectionHarness extends RecordingHarness {
     if (!this.#watches) return "the client has no watch whose events could pile up";
 
     const server = this.#server;
-    for (let bytes = 0; bytes <= OVERFLOW_BYTES + FLOOD_BYTES; bytes += FLOOD_BYTES) {
+    for (let bytes = 0; bytes <= CLIENT_MEMORY_BYTES + FLOOD_BYTES; bytes += FLOOD_BYTES) {
       const { txn } = createTxn(server.database.lastProcessedZxid + 1);
       const path = `/${bytes}`.padEnd(FLOOD_BYTES, "n");
       server.apply({ ...txn, body: { ...txn.body, path } } as Txn);
     }
+    server.service.memory.enforceLimit();
     this.#turn();
     return null;
   }
 
-  /** The server has no leader for half of the session's timeout. */
+  /** The server has no leader for most of the session's timeout. */
   #endLease(): string | null {
     const connection = this.#connection;
     if (connection === undefined || !isServed[connection.state]) {
@@ -285,7 +289,7 @@ export class ConnectionHarness extends RecordingHarness {
     }
 
     this.#server.service.suspend(Number.POSITIVE_INFINITY);
-    this.#server.time.ms += connection.timeoutMs / 2;
+    this.#server.time.ms += connection.timeoutMs * 0.75;
     this.#turn();
     return null;
   }

@@ -33,7 +33,6 @@ import { ErrorCode } from "../../common/protocol/error-codes.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
 import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
 import { Authentication } from "../auth/authentication.ts";
-import { patienceMsOf } from "../config/config.ts";
 import { SessionGate } from "../sessions/gate.ts";
 import type { Clients } from "../sessions/gate-options.ts";
 import type { Upstream } from "../sessions/upstream.ts";
@@ -105,6 +104,9 @@ export class ClientService {
   readonly #requests: Requests;
   readonly #logins: Logins;
 
+  /** The clients to be disconnected at the end of the turn, because of `zoetrope.watchMemory`. */
+  readonly #overWatchLimit = new Set<ClientConnection>();
+
   /** The role that has started last; null once it has ended. */
   #role: Upstream | null = null;
 
@@ -163,7 +165,6 @@ export class ClientService {
       settings: {
         ...config,
         syncLimitMs: config.syncLimitTicks * config.tickTimeMs,
-        patienceMs: patienceMsOf(config),
       },
     });
     this.#requests = new Requests(
@@ -318,8 +319,7 @@ export class ClientService {
     this.#requests.nowMs = this.#options.environment.monotonicMs();
     const hasRequestsLeft = this.#requests.scheduler.endTurn(this.sessions.markActive);
 
-    // A client for which a watch event was left out must be disconnected before any output is sent.
-    this.#notifications.endTurn(this.#disconnectOverflowed);
+    this.#enforceWatchLimit();
 
     const hasWatchesLeft = this.watches.sweep();
 
@@ -442,7 +442,6 @@ export class ClientService {
   /** The role ends: every client connection is dropped, pending requests are forgotten. */
   close(effects: Effects): void {
     // Output that is ready, and need not be held back, is still sent.
-    this.#notifications.endTurn(this.#disconnectOverflowed);
     this.#connections.flush(effects, this.#mustHoldOutput, Number.POSITIVE_INFINITY);
 
     this.chart.send({ type: "ROLE_ENDED" });
@@ -525,10 +524,7 @@ export class ClientService {
     return new Reads(database, this.watches, config, counters, {
       keeper: this.keeper,
       missedEvent: (watcher, type, path) => notifications.missed(watcher, type, path),
-      watchLimitExceeded: (watcher) => {
-        const reason = "its watches take too much memory (zoetrope.watchMemory)";
-        notifications.overflowed.set(watcher, reason);
-      },
+      watchLimitExceeded: (watcher) => this.#overWatchLimit.add(watcher),
       watchLimitNear: (watcher, bytes) =>
         connections.warn(watcher, "A client's watches take most of zoetrope.watchMemory", bytes),
       refused: (connection, reason, bytes) =>
@@ -627,7 +623,13 @@ export class ClientService {
   readonly #mustHoldOutput = (connection: ClientConnection): boolean =>
     this.chart.hasTag("holdsOutput") || this.sessions.leases.holdsOutput(connection);
 
-  readonly #disconnectOverflowed = (connection: ClientConnection, reason: string): void => {
-    this.#connections.disconnect(connection, reason, this.memory.usedBy(connection));
-  };
+  #enforceWatchLimit(): void {
+    if (this.#overWatchLimit.size === 0) return;
+
+    const reason = "its watches take too much memory (zoetrope.watchMemory)";
+    for (const watcher of this.#overWatchLimit) {
+      this.#connections.disconnect(watcher, reason, this.memory.usedBy(watcher));
+    }
+    this.#overWatchLimit.clear();
+  }
 }

@@ -259,12 +259,11 @@ export class Requests implements Executor {
       this.#answer(connection, xid, op, bytes, start, end, receivedMs);
       head.dropRecord();
 
-      if (connection.isOverflowing) {
-        this.#connections.disconnect(
-          connection,
-          "it does not read its responses",
-          connection.unsentBytes,
-        );
+      // A write can make the reads behind it far longer than estimated, within a single turn.
+      const { unsentBytes } = connection;
+      if (unsentBytes > this.#options.config.clientMemoryBytes) {
+        const reason = "its responses exceed zoetrope.clientMemory";
+        this.#connections.disconnect(connection, reason, unsentBytes);
         return;
       }
     }
@@ -604,7 +603,6 @@ export class Requests implements Executor {
     const size = this.#reads.answer(connection, replyXid, op, bytes, start, end);
 
     this.#options.counters.reads++;
-    connection.recordAnswerSize(size);
     this.replied(connection, op, xid, this.#options.database.lastProcessedZxid, size, receivedMs);
   }
 

@@ -97,8 +97,8 @@ export const WATCHES: readonly Cost[] = [
     name: "unread-events",
     what: "50 clients watch 500 nodes with names of 1 KB and never read; each changes 100 times",
 
-    // Each watcher is disconnected when 16 MiB wait for it, and loses what it has not read.
-    expects: { disconnections: 50, events: { min: 0, max: 50 * 20_000 } },
+    // The watchers share one copy of the 50 MB of events, so none of them is disconnected.
+    expects: { events: { min: 0, max: 50 * 20_000 } },
     async sendRequests(_, open) {
       const writer = await open();
       const paths = range(500).map((i) => `/${i}${"x".repeat(1000)}`);

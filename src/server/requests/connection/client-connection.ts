@@ -41,9 +41,6 @@ export interface AuditedCaller {
 /** Number of unsent bytes above which a connection is paused. */
 export const HIGH_WATER_BYTES = threshold("unsent output", 4 * 1024 * 1024, 1500);
 
-/** Limit for output that cannot wait, mainly watch events; above it, the connection is closed. */
-export const OVERFLOW_BYTES = 4 * HIGH_WATER_BYTES.defaultValue;
-
 /** From this many unsent bytes on, the host is asked to report when the socket has sent them. */
 const MIN_DRAIN_BYTES = threshold("client drain", 65_536, 300);
 
@@ -130,9 +127,6 @@ export class ClientConnection implements SessionConnection {
   /** How long the client was silent before its latest requests. A stopping server plans by it. */
   previousSilenceMs = 0;
 
-  /** Size of the longest answer above HIGH_WATER_BYTES that may still be unsent; otherwise 0. */
-  longAnswerBytes = 0;
-
   readonly #outbox: Outbox<ClientConnection>;
 
   /** null while the connection has no output to flush. */
@@ -156,6 +150,7 @@ export class ClientConnection implements SessionConnection {
 
   /** The earlier shared ranges that may be unsent, oldest first; null if there are none. */
   #sharedRanges: SharedRange[] | null = null;
+  #sharedRangeBytes = 0;
 
   /** Memory of the output that was passed to the socket and may still be in the process. */
   #socketBytes = 0;
@@ -288,20 +283,6 @@ export class ClientConnection implements SessionConnection {
     return this.unsentBytes + this.queue.chargeBytes;
   }
 
-  /**
-   * Whether the client has too much unread output. One long answer does not count, because it takes
-   * a while to read.
-   */
-  get isOverflowing(): boolean {
-    return this.unsentBytes - this.longAnswerBytes > OVERFLOW_BYTES;
-  }
-
-  /** Remembers the size of a very long answer, for `isOverflowing`. */
-  recordAnswerSize(bytes: number): void {
-    if (bytes > HIGH_WATER_BYTES.value)
-      this.longAnswerBytes = Math.max(this.longAnswerBytes, bytes);
-  }
-
   /** Whether a part of a request has arrived, and its rest has not. */
   get hasPartialRequest(): boolean {
     return this.decoder.pendingBytes > 0 || this.decoder.awaitedFrameBytes > 0;
@@ -341,6 +322,7 @@ export class ClientConnection implements SessionConnection {
     this.#socketBytes = 0;
     this.#drainingBytes = 0;
     this.#sharedRanges = null;
+    this.#sharedRangeBytes = 0;
     if (this.#writer === null) return;
 
     this.#shared = null;
@@ -352,9 +334,6 @@ export class ClientConnection implements SessionConnection {
   drained(effects: Effects): void {
     this.#socketBytes -= this.#drainingBytes;
     this.#drainingBytes = 0;
-
-    // If fewer bytes are left than a long answer has, that answer has been sent.
-    if (this.unsentBytes < this.longAnswerBytes) this.longAnswerBytes = 0;
 
     this.#askForDrain(effects);
     this.#forgetSentRanges();
@@ -396,10 +375,9 @@ export class ClientConnection implements SessionConnection {
     const ranges = this.#sharedRanges;
     if (ranges === null) return;
 
-    let sharedBytes = ranges.reduce((sum, { bytes }) => sum + bytes, 0);
-    while (sharedBytes > this.heldBytes) {
+    while (this.#sharedRangeBytes > this.heldBytes) {
       const { bytes, slab } = ranges.shift() as SharedRange;
-      sharedBytes -= bytes;
+      this.#sharedRangeBytes -= bytes;
       slab?.release();
     }
     if (ranges.length === 0) this.#sharedRanges = null;
@@ -437,6 +415,7 @@ export class ClientConnection implements SessionConnection {
     this.#addChunk(part, slab?.hold() ?? null);
     this.#sharedRanges ??= [];
     this.#sharedRanges.push({ memory, bytes: length, slab });
+    this.#sharedRangeBytes += length;
   }
 
   #addChunk(chunk: Buffer, slab: Slab | null): void {

@@ -254,7 +254,7 @@ export class Connections {
   /**
    * Passes the output of this turn to the sockets, and closes the connections that were waiting for
    * that. The output of a session stays here as long as `mustHold` says so. Returns the number of
-   * bytes that the flushed sockets have not sent yet.
+   * bytes by which the unsent output may have grown.
    */
   flush(
     effects: Effects,
@@ -270,10 +270,11 @@ export class Connections {
     this.outbox.dirty.length = 0;
 
     let flushed = 0;
-    let heldBytes = 0;
+    let grownBytes = 0;
     for (const connection of withOutput) {
       if (connection.sessionId !== NO_SESSION && mustHold(connection)) {
         this.#heldBack.push(connection);
+        grownBytes += connection.unflushedBytes;
         continue;
       }
 
@@ -285,12 +286,13 @@ export class Connections {
       }
 
       flushed++;
+      const backlogBytes = connection.heldBytes - connection.unflushedBytes;
       connection.flush(effects);
-      heldBytes += connection.heldBytes;
+      grownBytes += connection.heldBytes - backlogBytes;
       if (isDraining[connection.state]) this.step(connection, "FLUSHED");
     }
 
-    return heldBytes;
+    return grownBytes;
   }
 
   /**

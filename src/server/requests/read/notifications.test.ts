@@ -3,7 +3,7 @@ import type { StandaloneClient } from "../../../../harness/in-memory/standalone-
 import { StandaloneServer } from "../../../../harness/in-memory/standalone-server.ts";
 import { request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
-import { AddWatchMode, OpCode, Xid } from "../../../common/protocol/opcodes.ts";
+import { AddWatchMode, Xid } from "../../../common/protocol/opcodes.ts";
 
 const PATH = `/${"x".repeat(500)}`;
 
@@ -140,41 +140,5 @@ test.each([1, 200])(
       const replies = client.ask(...op.setWatches(0, paths, [], []), -8);
       expect(replies.findIndex(({ xid }) => xid === -8)).toBe(count);
     }
-  },
-);
-
-test.each(["role", "connection"])(
-  "no answer follows an event that was left out, even if the %s ends",
-  (ending) => {
-    const server = new StandaloneServer();
-    const client = server.connect();
-    const path = `/${"x".repeat(900_000)}`;
-    client.one(...op.create(path));
-    client.one(...op.addWatch(path, AddWatchMode.persistent));
-
-    // These events are more than a client may have unread.
-    server.immediate = false;
-    const write = {
-      sessionId: client.sessionId,
-      op: OpCode.setData,
-      body: op.bytesOf(op.setData(path, "")[1]),
-      authInfo: [],
-      owner: server.serverId,
-    };
-    for (let cxid = 1000; cxid < 1025; cxid++) {
-      server.submit({ ...write, cxid });
-    }
-    client.ask(...op.setData("/", ""));
-    server.commit();
-
-    if (ending === "role") {
-      server.restartRole();
-    } else {
-      server.service.disconnectAnswered([]);
-    }
-
-    server.endTurn();
-    expect(client.closed).toBe(true);
-    expect(client.replies().length).toBe(0);
   },
 );

@@ -26,8 +26,7 @@ const MUCH_OUTPUT_BYTES = threshold("much output", 4096, 1);
  * A txn fires all its events while it is applied. So a client gets an event before any answer that
  * shows the change.
  *
- * Events do not wait for a client that does not read them. It is disconnected, and learns what it
- * has missed with setWatches when it reconnects.
+ * Events pile up for a client that does not read them, until `ClientMemory` disconnects it.
  */
 export class Notifications {
   readonly watches: WatchTable<ClientConnection>;
@@ -44,9 +43,6 @@ export class Notifications {
   /** Whether the current event has been appended to `#shared`. */
   #isShared = false;
 
-  /** The clients to be disconnected at the end of the turn, each with the reason for the log. */
-  readonly overflowed = new Map<ClientConnection, string>();
-
   constructor(options: ServingOptions) {
     this.#options = options;
     this.watches = new WatchTable((watchers, type, path, zxid) =>
@@ -57,14 +53,6 @@ export class Notifications {
   /** A client that has reconnected missed this event. */
   missed(watcher: ClientConnection, type: EventType, path: string): void {
     this.#send(watcher, this.#encode(type, path, NO_CAUSE));
-  }
-
-  /** Calls `disconnect` for each client in `overflowed`. */
-  endTurn(disconnect: (watcher: ClientConnection, reason: string) => void): void {
-    if (this.overflowed.size === 0) return;
-
-    for (const [watcher, reason] of this.overflowed) disconnect(watcher, reason);
-    this.overflowed.clear();
   }
 
   #notify(watchers: readonly ClientConnection[], type: EventType, path: string, zxid: Zxid): void {
@@ -93,13 +81,6 @@ export class Notifications {
   }
 
   #send(watcher: ClientConnection, event: Buffer): void {
-    if (watcher.isOverflowing) {
-      // The connection is closed later, because a txn may be being applied.
-      this.overflowed.set(watcher, "it does not read its watch events");
-      this.watches.removeWatcher(watcher);
-      return;
-    }
-
     // Clients that are behind share one copy. Otherwise each client that does not read would have
     // its own copy of megabytes of events.
     const { length } = event;

@@ -3,7 +3,7 @@ import { StandaloneServer } from "../../../../harness/in-memory/standalone-serve
 import { type RawClient, request } from "../../../../harness/wire/raw-client.ts";
 import * as op from "../../../../harness/wire/raw-requests.ts";
 import { AddWatchMode } from "../../../common/protocol/opcodes.ts";
-import { HIGH_WATER_BYTES, OVERFLOW_BYTES } from "../connection/client-connection.ts";
+import { HIGH_WATER_BYTES } from "../connection/client-connection.ts";
 import { Outbox } from "../connection/outbox.ts";
 
 const KB = 1024;
@@ -108,31 +108,60 @@ test("paused writers fill the limit of pending requests over several turns, so t
   expect(clients.map((client) => client.replies().length)).toEqual(Array(60).fill(50));
 });
 
-test("a client that does not read its watch events is disconnected when they exceed the limit", () => {
-  const server = new StandaloneServer();
-  const slow = server.connect();
-  const writer = server.connect();
-  const name = "n".repeat(200 * KB);
-  for (const client of [slow, writer]) {
-    client.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
-  }
+/** Fires events of 200 KB at a client that reads nothing, and returns that client. */
+function pileUpEvents(server: StandaloneServer, count: number) {
+  const slow = server.connect(40_000);
+  const writer = server.connect(40_000);
+  const path = `/${"n".repeat(200 * KB)}`;
+  slow.one(...op.addWatch("/", AddWatchMode.persistentRecursive));
 
-  let changes = 0;
-  for (; changes < 1000 && !slow.closed; changes++) {
-    const create = changes % 2 === 0;
-    writer.send(request(changes + 1, ...(create ? op.create(`/${name}`) : op.remove(`/${name}`))));
+  for (let xid = 1; xid <= count; xid++) {
+    writer.send(request(xid, ...(xid % 2 === 1 ? op.create(path) : op.remove(path))));
     writer.drain();
-    takeBytes(writer);
+    server.pass(20);
   }
 
-  const sent = takeBytes(slow);
-  expect(slow.closed).toBe(true);
-  expect(sent).toBeGreaterThan(OVERFLOW_BYTES - KB);
-  expect(sent).toBeLessThan(OVERFLOW_BYTES + 300 * KB);
-  expect(writer.closed).toBe(false);
-  expect(server.service.watches.dataWatchCount).toBe(1);
-  expect(server.counters.unexpectedEvents).toBe(0);
+  expect(writer.replies()).toHaveLength(count);
+  return slow;
+}
+
+test("a client that reads nothing for a while gets all its watch events", () => {
+  const slow = pileUpEvents(new StandaloneServer(), 200);
+
+  expect(slow.closed).toBe(false);
+  expect(slow.replies()).toHaveLength(200);
 });
+
+test("a client is disconnected when its unread watch events exceed zoetrope.clientMemory", () => {
+  const server = new StandaloneServer({ clientMemoryBytes: 8000 * KB });
+  const slow = pileUpEvents(server, 100);
+
+  expect(slow.closed).toBe(true);
+  expect(takeBytes(slow)).toSatisfy((bytes) => bytes > 7000 * KB && bytes < 9500 * KB);
+  expect(server.service.watches.dataWatchCount).toBe(0);
+});
+
+test.for([
+  { clientMemoryMb: 512, isClosed: false },
+  { clientMemoryMb: 8, isClosed: true },
+])(
+  "reads that another client's write makes long are limited by a clientMemory of $clientMemoryMb MB",
+  ({ clientMemoryMb, isClosed }) => {
+    const server = new StandaloneServer({ clientMemoryBytes: clientMemoryMb * KB * KB });
+    const reader = server.connect();
+    const writer = server.connect();
+    writer.one(...op.create("/n"));
+
+    server.immediate = false;
+    writer.send(request(2, ...op.setData("/n", Buffer.alloc(900 * KB))));
+    reader.pipeline([op.create("/mine"), ...Array(40).fill(op.getData("/n"))], 1);
+    server.commit();
+    server.endTurn();
+
+    expect(reader.closed).toBe(isClosed);
+    expect(reader.replies()).toHaveLength(isClosed ? 0 : 41);
+  },
+);
 
 test("a slow client that is paused keeps its session for as long as it accepts output", () => {
   const server = new StandaloneServer();
