@@ -272,16 +272,16 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   );
 
   test.each(Object.entries(SERVER_PORTS))(
-    "%s accepts a name only if DNS may be asked and confirms it",
+    "%s accepts a name only if DNS confirms it, and asks reverse DNS only if that is allowed",
     async (_, admits) => {
-      expect(await admits({}, peer("named"))).toBe(true);
-      expect(await admits({ allowReverseDnsLookup: "false" }, peer("named"))).toBe(false);
-      expect(await admits({ allowReverseDnsLookup: "false" }, peer("good"))).toBe(true);
+      const reverse = { allowReverseDnsLookup: "true" };
+      expect(await admits(reverse, peer("named"))).toBe(true);
+      expect(await admits({}, peer("named"))).toBe(false);
+      expect(await admits({}, peer("good"))).toBe(true);
       for (const address of [HOST, "192.0.2.2"]) {
         vi.spyOn(dns, "lookup").mockResolvedValue([{ address, family: 4 }] as never);
-        for (const name of ["member", "named"]) {
-          expect(await admits({}, peer(name))).toBe(address === HOST);
-        }
+        expect(await admits({}, peer("member"))).toBe(address === HOST);
+        expect(await admits(reverse, peer("named"))).toBe(address === HOST);
       }
     },
   );
@@ -289,9 +289,10 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   test.each(["a voter", "a learner"] as const)(
     "%s that calls an address accepts a name if reverse DNS confirms it",
     async (who) => {
-      expect(await CALLERS[who]({}, peer("named"))).toBe(true);
-      expect(await CALLERS[who]({}, peer("member"))).toBe(false);
-      expect(await CALLERS[who]({ allowReverseDnsLookup: "false" }, peer("named"))).toBe(false);
+      const reverse = { allowReverseDnsLookup: "true" };
+      expect(await CALLERS[who](reverse, peer("named"))).toBe(true);
+      expect(await CALLERS[who](reverse, peer("member"))).toBe(false);
+      expect(await CALLERS[who]({}, peer("named"))).toBe(false);
     },
   );
 
@@ -419,7 +420,7 @@ describe.skipIf(!openssl)(`trust${unless(openssl, "openssl")}`, () => {
   });
 
   test("an invalid record during the reverse lookup closes only its connection", async () => {
-    const port = await echoing("election", {});
+    const port = await echoing("election", { allowReverseDnsLookup: "true" });
     const raw = connectPlain(port, HOST);
     const lookup = vi.spyOn(dns, "lookupService").mockImplementation(() => {
       raw.write(BAD_RECORD);

@@ -86,13 +86,14 @@ function canonicalAddress(address: string): string {
 }
 
 /**
- * Whether a certificate is valid for a host name that resolves to this address: the name that
- * reverse DNS gives (as Java's InetAddress.getHostName), or one of `knownHosts`. Never rejects.
+ * Whether a certificate is valid for a host name that resolves to this address: one of
+ * `knownHosts` or, if that is allowed, the name that reverse DNS gives. Never rejects.
  */
 export function fitsNameOf(
   address: string,
   certificate: PeerCertificate,
   knownHosts: readonly string[],
+  { allowReverseDnsLookup }: { readonly allowReverseDnsLookup: boolean },
 ): Promise<boolean> {
   const { lookup, lookupService } = process.getBuiltinModule("node:dns/promises");
   const plain = withoutMapping(address);
@@ -107,7 +108,7 @@ export function fitsNameOf(
 
   // The first match decides, because the lookup of a server that is down may take long.
   return Promise.any(knownHosts.map(confirm))
-    .catch(async () => confirm((await lookupService(plain, 0)).hostname))
+    .catch(async () => allowReverseDnsLookup && confirm((await lookupService(plain, 0)).hostname))
     .catch(() => false);
 }
 

@@ -38,7 +38,8 @@ const REMIND_MS = 60_000;
 
 /** Ends the message, because Apache ZooKeeper 3.9.4 checks this only with `fips-mode=false`. */
 const HOST_REMEDY =
-  "Give it a certificate for its host, or set ssl.quorum.hostnameVerification=false.";
+  "Give it a certificate for its host, or set ssl.quorum.allowReverseDnsLookup=true or " +
+  "ssl.quorum.hostnameVerification=false.";
 
 export interface TlsTransportOptions {
   /** The certificates for incoming connections. */
@@ -52,9 +53,9 @@ export interface TlsTransportOptions {
   /** The certificates for outgoing connections, or "plain" if those do not use TLS. */
   readonly connects: LiveContext | "plain";
   /**
-   * Clients need a certificate for their address or, with `allowReverseDnsLookup`, for a name that
-   * resolves to it: one of these hosts, or the name from reverse DNS. null: any trusted certificate
-   * is accepted.
+   * Clients need a certificate for their address, or for a name that resolves to it: one of these
+   * hosts or, with `allowReverseDnsLookup`, the name from reverse DNS. null: any trusted
+   * certificate is accepted.
    */
   readonly acceptedHosts: (() => readonly string[]) | null;
   readonly logger: Logger;
@@ -210,8 +211,8 @@ export class TlsTransport implements Transport {
       const mismatch = settings.hostnameVerification
         ? hostMismatch(certificate, [address, host])
         : undefined;
-      const mayAskDns = settings.allowReverseDnsLookup && isIP(host) !== 0;
-      if (mismatch !== undefined && !(mayAskDns && (await fitsNameOf(address, certificate, [])))) {
+      const fitsName = () => isIP(host) !== 0 && fitsNameOf(address, certificate, [], settings);
+      if (mismatch !== undefined && !(await fitsName())) {
         socket.destroy(
           new Error(`its certificate was rejected: ${mismatch.message}. ${HOST_REMEDY}`),
         );
@@ -374,17 +375,16 @@ class Handshakes {
       return;
     }
 
-    const refusal = `${subjectOf(certificate)} was rejected: ${mismatch.message}`;
-    if (!settings.allowReverseDnsLookup) {
-      this.#finish(socket, `${refusal} (allowReverseDnsLookup=false)`);
-      return;
-    }
+    const names = settings.allowReverseDnsLookup
+      ? "a name of this address"
+      : "a member at this address (allowReverseDnsLookup=false)";
+    const refusal = `${subjectOf(certificate)} was rejected: ${mismatch.message} or ${names}`;
 
     // The certificate may have a name of this address. The limits for handshakes still apply during
     // the lookup.
-    void fitsNameOf(address, certificate, acceptedHosts()).then((fits) => {
+    void fitsNameOf(address, certificate, acceptedHosts(), settings).then((fits) => {
       if (socket.destroyed) return;
-      this.#finish(socket, fits ? verdict : `${refusal} or a name of this address`);
+      this.#finish(socket, fits ? verdict : refusal);
     });
   }
 

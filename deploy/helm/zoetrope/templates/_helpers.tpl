@@ -67,6 +67,7 @@ ssl.clientAuth={{ .Values.tls.clientAuth }}
 ssl.keyStore.location=/tls/tls-combined.pem
 ssl.trustStore.location=/tls/ca.crt
 sslQuorum=true
+ssl.quorum.allowReverseDnsLookup=true
 ssl.quorum.keyStore.location=/tls/tls-combined.pem
 ssl.quorum.trustStore.location=/tls/ca.crt
 {{- end }}

@@ -53,7 +53,7 @@ export const TLS_DEFAULTS: TransportSettings = {
   sslQuorum: false,
   portUnification: false,
   clientTls: DEFAULT_TLS,
-  quorumTls: { ...DEFAULT_TLS, allowReverseDnsLookup: true },
+  quorumTls: DEFAULT_TLS,
   metricsTls: DEFAULT_TLS,
 };
 
