@@ -43,13 +43,16 @@ export const clickHouseHome: string | null = existsSync(join(CACHE, "clickhouse"
   ? join(CACHE, "clickhouse")
   : null;
 
-/** Class path of the newest Apache ZooKeeper 3.9, which `.ci/fetch-apache` downloads, or null. */
-export const referenceClassPath: string | null = (() => {
-  const home = join(CACHE, "apache-3.9");
-  return existsSync(join(home, "artifacts")) && run("java", ["-version"])
-    ? join(home, "lib", "*")
-    : null;
-})();
+/** Class path of a release that `.ci/fetch-apache` has downloaded, or null. */
+export function fetchedClassPath(release: string): string | null {
+  const home = join(CACHE, `apache-${release}`);
+  return existsSync(join(home, "artifacts")) ? join(home, "lib", "*") : null;
+}
+
+/** The release that Zoetrope follows where Apache's releases differ. */
+const REFERENCE = "3.10.0";
+
+export const referenceClassPath: string | null = fetchedClassPath(REFERENCE);
 
 /** Class path of Apache Curator with its recipes and service discovery, or null. */
 export const curatorClassPath: string | null = (() => {
@@ -98,3 +101,20 @@ export const apacheVersion: string | null = (() => {
   );
   return names.find((version) => version !== undefined) ?? null;
 })();
+
+/** The server that runs if no version is named: ZOOKEEPER_HOME, the reference, or Debian's. */
+export const defaultApache: { readonly version: string | null; readonly classPath: string | null } =
+  referenceClassPath === null || process.env["ZOOKEEPER_HOME"] !== undefined
+    ? { version: apacheVersion, classPath: apacheTlsClassPath ?? apacheClassPath }
+    : { version: REFERENCE, classPath: referenceClassPath };
+
+/** The versions of Apache ZooKeeper that Zoetrope is tested beside. The first is the reference. */
+export const APACHE_VERSIONS = [
+  { version: "3.10", classPath: referenceClassPath },
+  { version: "3.9", classPath: fetchedClassPath("3.9.7") },
+  { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },
+].map(({ version, classPath }) => ({
+  version,
+  classPath,
+  lacks: unless(classPath !== null, `Apache ZooKeeper ${version}`),
+}));

@@ -6,7 +6,7 @@ import { existsSync, globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../checkout.ts";
-import { apacheClassPath, apacheTlsClassPath } from "./installed.ts";
+import { defaultApache } from "./installed.ts";
 import { InteractiveProgram } from "./interactive-program.ts";
 
 export type ServerKind = "zoetrope" | "apache";
@@ -75,7 +75,7 @@ export function zoetropeLauncher({
 /** Starts Apache ZooKeeper's server. The default options make the JVM small and quick to start. */
 export function apacheLauncher(
   jvmArgs = ["-Xmx256m", "-XX:TieredStopAtLevel=1"],
-  classPath = apacheTlsClassPath ?? apacheClassPath,
+  classPath = defaultApache.classPath,
 ): Launcher {
   return (configFile) => {
     if (classPath === null)

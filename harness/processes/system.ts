@@ -10,7 +10,7 @@ import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { quoted } from "../../src/common/untrusted-text.ts";
 import { inCheckout } from "../checkout.ts";
-import { apacheClassPath, apacheTlsClassPath, apacheVersion } from "./installed.ts";
+import { defaultApache } from "./installed.ts";
 import {
   apacheLauncher,
   entryOf,
@@ -139,13 +139,13 @@ function apacheRelease(peer: string): { readonly version: string; readonly class
   }
   if (VERSION.test(peer)) return { version: peer, classPath: fetchRelease(peer) };
 
-  const classPath = apacheTlsClassPath ?? apacheClassPath;
+  const { version, classPath } = defaultApache;
   if (classPath === null) {
     throw new UsageError(
-      "Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.9.7",
+      "Apache ZooKeeper is not installed. Set ZOOKEEPER_HOME, or name a version: --peer 3.10.0",
     );
   }
-  return { version: apacheVersion ?? "of unknown version", classPath };
+  return { version: version ?? "of unknown version", classPath };
 }
 
 /** Downloads a release of Apache ZooKeeper unless it is cached. Returns its class path. */

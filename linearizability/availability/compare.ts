@@ -8,7 +8,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { Cluster } from "../../harness/processes/cluster.ts";
 import { attachingLacks } from "../../harness/processes/disk/strace.ts";
-import { apacheClassPath, apacheVersion } from "../../harness/processes/installed.ts";
+import { defaultApache } from "../../harness/processes/installed.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
 import { systemOf } from "../../harness/processes/system.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -59,7 +59,7 @@ export async function compare(
   plan: ComparisonPlan,
   say: (line: string) => void,
 ): Promise<"fine" | "found" | "invalid"> {
-  if (apacheClassPath === null) {
+  if (defaultApache.classPath === null) {
     say(
       "Apache ZooKeeper is not installed. " +
         "Install Java, and run: export ZOOKEEPER_HOME=$(.ci/fetch-apache)",
@@ -70,7 +70,7 @@ export async function compare(
   mkdirSync(plan.directory, { recursive: true });
   say(`folder: ${relative(process.cwd(), plan.directory)}`);
 
-  const rows = [[`Zoetrope : Apache ${apacheVersion ?? ""}`, ...Object.keys(COLUMNS)]];
+  const rows = [[`Zoetrope : Apache ${defaultApache.version ?? ""}`, ...Object.keys(COLUMNS)]];
   const found: string[] = [];
   const invalid: string[] = [];
   for (const scenario of plan.scenarios) {

@@ -40,7 +40,7 @@ import { openProxy } from "./proxy.ts";
 const SERVERS = [
   { name: "Zoetrope", classPath: undefined },
   { name: "Apache 3.8", classPath: apacheClassPath },
-  { name: "Apache 3.9", classPath: referenceClassPath },
+  { name: "Apache 3.10", classPath: referenceClassPath },
 ];
 const SESSION_MS = 2000;
 

@@ -10,13 +10,9 @@ import {
   StandaloneServer,
 } from "../../harness/in-memory/standalone-server.ts";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
-import {
-  apacheClassPath,
-  apacheVersion,
-  referenceClassPath,
-  unless,
-} from "../../harness/processes/installed.ts";
+import { APACHE_VERSIONS } from "../../harness/processes/installed.ts";
 import { apacheLauncher } from "../../harness/processes/launch.ts";
+import { shardOf, testShard } from "../../harness/shard.ts";
 import {
   type ConnectFields,
   connectFrame,
@@ -57,18 +53,11 @@ export interface Sides {
   readonly isOld: boolean;
 }
 
-/**
- * The versions of Apache ZooKeeper to compare with. We follow 3.9 where they differ
- * (docs/differences/README.md).
- */
+/** The reference, and the older versions that have their turn. */
 export const REFERENCES = [
-  { version: "3.8", classPath: apacheVersion?.startsWith("3.8.") ? apacheClassPath : null },
-  { version: "3.9", classPath: referenceClassPath },
-].map((reference) => ({
-  ...reference,
-  isOld: reference.version === "3.8",
-  lacks: unless(reference.classPath !== null, `Apache ZooKeeper ${reference.version}`),
-}));
+  APACHE_VERSIONS[0]!,
+  ...shardOf(APACHE_VERSIONS.slice(1), testShard()),
+].map((reference) => ({ ...reference, isOld: reference.version === "3.8" }));
 type Reference = (typeof REFERENCES)[number];
 
 /** Starts one standalone server of each kind. `more` are additional lines of Apache's zoo.cfg. */

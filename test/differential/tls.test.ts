@@ -1,5 +1,5 @@
 /**
- * Stores as keytool and openssl write them: Apache ZooKeeper 3.9 and we admit the same clients with
+ * Stores as keytool and openssl write them: Apache ZooKeeper 3.10 and we admit the same clients with
  * each.
  */
 import { X509Certificate } from "node:crypto";
@@ -216,7 +216,7 @@ async function reachedBy(trustStoreLocation: string, chains: typeof CLIENTS): Pr
 }
 
 describe.skipIf(!installed)(
-  `whom a server admits${unless(installed, "Apache ZooKeeper 3.9 with openssl")}`,
+  `whom a server admits${unless(installed, "Apache ZooKeeper 3.10 with openssl")}`,
   () => {
     beforeAll(async () => {
       directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));

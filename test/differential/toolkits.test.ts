@@ -80,7 +80,7 @@ async function writeFiles(): Promise<void> {
   snapshot = readdirSync(directory).find(isLater)!;
 }
 
-describe.skipIf(!installed)(`the toolkits${unless(installed, "Apache ZooKeeper 3.9")}`, () => {
+describe.skipIf(!installed)(`the toolkits${unless(installed, "Apache ZooKeeper 3.10")}`, () => {
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "zoetrope-toolkits-"));
     await writeFiles();

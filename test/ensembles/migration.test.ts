@@ -8,22 +8,31 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 import { startEnsemble } from "../../harness/processes/ensemble.ts";
-import { apacheClassPath, kazooPython, unless } from "../../harness/processes/installed.ts";
+import { APACHE_VERSIONS, kazooPython, unless } from "../../harness/processes/installed.ts";
 import { InteractiveProgram } from "../../harness/processes/interactive-program.ts";
-import { type ServerKind, zoetrope } from "../../harness/processes/launch.ts";
+import { apacheLauncher, type ServerKind, zoetrope } from "../../harness/processes/launch.ts";
 import { connect } from "../../src/client/index.ts";
 
 const WRITER = fileURLToPath(new URL("kazoo_writer.py", import.meta.url));
-const isInstalled = apacheClassPath !== null && kazooPython !== null;
+const isInstalled =
+  APACHE_VERSIONS.every(({ classPath }) => classPath !== null) && kazooPython !== null;
 
-test.skipIf(!isInstalled)(
-  `an ensemble moves to Zoetrope and back without losing a write or a session${unless(isInstalled, "Apache ZooKeeper or kazoo")}`,
-  async () => {
+test.skipIf(!isInstalled).for(APACHE_VERSIONS)(
+  `an ensemble moves from $version to Zoetrope and back without losing a write or a session${unless(isInstalled, "Apache ZooKeeper or kazoo")}`,
+  async ({ classPath }) => {
     await using ensemble = await startEnsemble({
       servers: 3,
       kind: "apache",
       settings: ["tickTime=1000"],
+      start: false,
     });
+    const apache = apacheLauncher(undefined, classPath);
+    for (const server of ensemble.servers) {
+      server.wrap = (launch) => (server.kind === "apache" ? apache(server.writeConfig()) : launch);
+    }
+    ensemble.startAll();
+    await ensemble.serves();
+
     await using writer = new InteractiveProgram(kazooPython!, [WRITER, ensemble.addresses]);
     await writer.waitFor(/ready/);
 

@@ -115,7 +115,7 @@ test.each(["Ctrl-C", "a closed output"])(
 );
 
 test.skipIf(referenceClassPath === null)(
-  `a command's servers are killed with their shell${unless(referenceClassPath !== null, "Apache ZooKeeper 3.9")}`,
+  `a command's servers are killed with their shell${unless(referenceClassPath !== null, "Apache ZooKeeper 3.10")}`,
   async () => {
     const command =
       `java -Xmx128m -XX:TieredStopAtLevel=1 -cp '${referenceClassPath}' ` +

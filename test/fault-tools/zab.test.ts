@@ -2,13 +2,13 @@
  * The program of the check `zab` finds known bugs of Apache ZooKeeper. In `npm run check`, that
  * program tests our own server.
  */
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execaNode } from "execa";
 import { afterAll, describe, expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
-import { referenceClassPath, unless } from "../../harness/processes/installed.ts";
+import { fetchedClassPath, unless } from "../../harness/processes/installed.ts";
 
 const out = mkdtempSync(join(tmpdir(), "zoetrope-zab-"));
 afterAll(() => rmSync(out, { recursive: true, force: true }));
@@ -18,9 +18,7 @@ const zab = (...args: string[]) =>
     reject: false,
   });
 const isInstalled = ["3.9.1", "3.9.3", "3.9.4"].every(
-  (version) =>
-    referenceClassPath !== null &&
-    existsSync(join(referenceClassPath, `../../../apache-${version}`)),
+  (version) => fetchedClassPath(version) !== null,
 );
 const LEADS = "EPOCH_ANNOUNCED,SYNCHRONIZE,SERVING";
 const JOINS = "FOLLOWERINFO,ACKEPOCH,HISTORY_SENT,ACK";

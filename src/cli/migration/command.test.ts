@@ -55,7 +55,7 @@ test("nothing is replaced while a server is missing, behind, unknown or too old"
 
   expect(problems([...three.slice(0, 2), member(3, "follower", { version: "3.5.9" })])).toEqual([
     "Server 3 (zk3:2181) runs ZooKeeper 3.5.9. " +
-      "Zoetrope is tested only with 3.8 and 3.9: upgrade to one of these versions first.",
+      "Zoetrope is tested only with 3.8, 3.9 and 3.10: move to one of these versions first.",
   ]);
 
   expect(problems([...three, member(1, "leader", { address: "10.0.0.1:2181" })])).toEqual([

@@ -14,7 +14,7 @@ export interface Plan {
 }
 
 /** Versions of Apache ZooKeeper that Zoetrope is tested with in one ensemble. */
-const TESTED_VERSIONS = /^3\.[89]\./;
+const TESTED_VERSIONS = /^3\.(8|9|10)\./;
 
 /**
  * The order of replacement, by mode. The leader comes last, because each change of the leader
@@ -60,7 +60,7 @@ function problemOfMember(member: Member): string | null {
   if (software === "ZooKeeper" && !TESTED_VERSIONS.test(version ?? "")) {
     return (
       `${nameOf(member)} runs ZooKeeper ${version}. ` +
-      "Zoetrope is tested only with 3.8 and 3.9: upgrade to one of these versions first."
+      "Zoetrope is tested only with 3.8, 3.9 and 3.10: move to one of these versions first."
     );
   }
   return null;
