@@ -93,9 +93,11 @@ export class SuspicionEffects {
         return;
 
       case "noPossibleLeader.warn": {
+        // That server's quorum may be another than ours, so its peers may simply be down.
         const message =
-          "No leader can be elected: only this server reaches a quorum, but other servers have " +
-          "newer transactions. Repair the network connections of one of those servers.";
+          `No leader can be elected: server ${effect.ahead.join(", ")} has newer transactions ` +
+          "than this one, but does not reach the quorum that it needs. Its /readyz names the " +
+          "servers that it is not connected to. Start them, or check the network if they run.";
         const data = { code: "HISTORY_ELSEWHERE", ahead: [...effect.ahead] };
         logger({ level: "error", message, data });
         return;
