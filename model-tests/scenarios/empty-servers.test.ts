@@ -4,6 +4,8 @@ import { directoryOn } from "../../harness/in-memory/data-directories.ts";
 import { ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";
 import { forgetVoters } from "../../src/cli/backup/membership.ts";
+import { writeNewDirectory } from "../../src/cli/backup/restore.ts";
+import { firstZxidAfter } from "../../src/server/persistence/new-history.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
 import { epochOf, serving } from "./serving-ensemble.ts";
 
@@ -28,6 +30,14 @@ async function expectNobodyToServe(ensemble: ScenarioEnsemble): Promise<void> {
 }
 
 const troublesOf = ({ server }: SimServer): string => server!.view.troubles().join();
+
+/** Does what the message of a waiting server says. */
+async function runPrintedCommand(server: SimServer): Promise<void> {
+  expect(troublesOf(server)).toMatch(/: zoetrope force-new-ensemble zoo\.cfg$/);
+  stop(server);
+  await forgetVoters(directoryOn(server.disk), { hasOtherVoters: true });
+  server.start();
+}
 
 async function write(ensemble: ScenarioEnsemble, path: string): Promise<void> {
   const zk = ensemble.client();
@@ -156,6 +166,90 @@ test.for(["behind", "emptied"])(
     await expectNobodyToServe(ensemble);
   },
 );
+
+test("a server that has missed a reconfig names the voters that its leader waits for", async () => {
+  const config = "preAllocSize=64\nreconfigEnabled=true\nskipACL=yes";
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, listed: 3, config });
+  for (const server of ensemble.servers) server.start();
+  await ensemble.until(() => ensemble.serving().length === 5, 10_000);
+
+  const behind = ensemble.server(3);
+  stop(behind);
+  const joining = [4, 5].map((id) => `server.${id}=s${id}:2888:3888;2181`);
+  await ensemble.run(3000);
+  await ensemble.get(ensemble.client().reconfig({ joining }));
+  await ensemble.run(1000);
+  stop(...ensemble.servers.filter((server) => server !== behind));
+  wipe(ensemble.server(4));
+  ensemble.relist(4, [1, 2, 3, 4, 5]);
+
+  const present = [1, 3, 4].map((id) => ensemble.server(id));
+  for (const server of present) server.start();
+  await ensemble.run(5000);
+  for (const server of present) {
+    expect(troublesOf(server)).toContain("Missing: server 2, 5. Empty: server 4.");
+  }
+
+  await runPrintedCommand(behind);
+  await ensemble.until(() => ensemble.serving().length === 3, 15_000);
+});
+
+test("a restored server is not called empty, and the command does not let it lead", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
+  const restored = absent[0]!;
+  const backup = directoryOn(restored.disk);
+  const { database } = await backup.treeAt(null);
+  const zxid = firstZxidAfter(await backup.lastZxid());
+  wipe(restored);
+  await writeNewDirectory({
+    database,
+    subtree: "/",
+    zxid,
+    ensembleId: null,
+    target: directoryOn(restored.disk),
+    environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
+  });
+
+  for (const server of [behind, ...emptied]) server.start();
+  await ensemble.run(1000);
+  restored.start();
+  await ensemble.run(5000);
+
+  const who =
+    `Empty: server ${emptied[0]!.id}. ` + `Restored or formerly standalone: server ${restored.id}.`;
+  for (const server of ensemble.servers) expect(troublesOf(server)).toContain(who);
+  for (const server of [behind, restored]) {
+    expect(troublesOf(server)).toContain(`run force-new-ensemble on server ${emptied[0]!.id},`);
+  }
+
+  await runPrintedCommand(emptied[0]!);
+  await ensemble.until(() => behind.server!.view.mode() === "leader", 15_000);
+});
+
+test("with db.autocreate=false, the empty servers name the command until a quorum votes", async () => {
+  const config = "preAllocSize=64\ndb.autocreate=false";
+  const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, config });
+  for (const server of ensemble.servers) initialize(server);
+  ensemble.start();
+  await ensemble.until(() => ensemble.serving().length === 5, 10_000);
+  await write(ensemble, "/node");
+  await ensemble.run(1000);
+  stop(...ensemble.servers);
+  for (const server of ensemble.servers.slice(1)) wipe(server);
+
+  ensemble.start();
+  await ensemble.run(5000);
+  expect(troublesOf(ensemble.server(1))).toMatch(
+    /Empty: server 2, 3, 4, 5\..* run force-new-ensemble on server 2, 3, 4, 5,/,
+  );
+
+  await runPrintedCommand(ensemble.server(2));
+  await ensemble.run(5000);
+  expect(troublesOf(ensemble.server(2))).toContain("on server 3, 4, 5,");
+
+  await runPrintedCommand(ensemble.server(3));
+  await expectAllToServe(ensemble, "/node");
+});
 
 test.for([1, 2])("`initialize` on server %i lets two of three new servers begin", async (id) => {
   const ensemble = new ScenarioEnsemble({ seed: 1, servers: 3, config: "preAllocSize=64" });
@@ -318,7 +412,7 @@ test.for([1, 3])("added servers wait for %i old ones, however long those load", 
   expect(added[0]!.server!.view.troubles()).toEqual([]);
 });
 
-test("a server that waits for its earlier voters names the command, and only that one", async () => {
+test("a server that waits for its earlier voters names the command, and the others name it", async () => {
   const { ensemble, old, added } = await beforeGrowth(1, 3, 5);
   const last = old[2]!;
   stop(...old);
@@ -326,7 +420,14 @@ test("a server that waits for its earlier voters names the command, and only tha
   await ensemble.run(10_000);
 
   expect(troublesOf(last)).toMatch(/Missing: server 1, 2\..*force-new-ensemble/);
-  expect(added.map(troublesOf)).toEqual(["", ""]);
+  for (const server of added) {
+    expect(troublesOf(server)).toMatch(/Missing: server 1, 2\..* on server 3, as the log there/);
+  }
+
+  // No network is broken, so the first advice is to start servers.
+  expect(ensemble.complaints().join()).toMatch(
+    /server 3 has newer transactions[^{]* Start them[^{]*\{"code":"HISTORY_ELSEWHERE"/,
+  );
 
   stop(last);
   await forgetVoters(directoryOn(last.disk));

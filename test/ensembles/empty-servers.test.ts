@@ -90,11 +90,37 @@ test.for([1, 2])(
     moved.startAll();
     await expectWait(moved, "Empty: server 2, 3.");
 
-    const server = moved.server(id);
-    await server.stop();
-    const { exitCode, output } = await zoetrope(...COMMAND.exec(server.log)!.slice(1));
-    expect(exitCode, output).toBe(0);
-    server.start();
+    await runPrintedCommand(moved.server(id));
     await expectData(moved);
+  },
+);
+
+/** Stops the server, runs the command in its log, and starts the server again. */
+async function runPrintedCommand(server: ServerProcess): Promise<void> {
+  await server.stop();
+  const { exitCode, output } = await zoetrope(...COMMAND.exec(server.log)!.slice(1));
+  expect(exitCode, output).toBe(0);
+  server.start();
+}
+
+test.runIf(hasApache)(
+  `an empty server says that it waits because its leader is Apache's${unless(hasApache, "Apache ZooKeeper")}`,
+  async () => {
+    await using ensemble = await startEnsemble({
+      servers: 4,
+      kind: ["apache", "apache", "zoetrope", "zoetrope"],
+    });
+    await write(ensemble.server(1));
+    await expectData(ensemble);
+    await ensemble.stopAll();
+
+    const emptied = ensemble.server(3);
+    emptied.wipe();
+    for (const id of [1, 2, 3]) ensemble.server(id).start();
+    const reason = /Missing: server 4\. Empty: server 3\. The leader .* runs Apache ZooKeeper/;
+    await until("the empty server to say why it waits", () => reason.test(emptied.log));
+
+    await runPrintedCommand(emptied);
+    await expectData(ensemble);
   },
 );

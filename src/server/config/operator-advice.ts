@@ -245,30 +245,49 @@ export function adviceToObeyFiles(paths: ServerPaths): string {
 export const RAISE_FILE_LIMIT =
   "raise the limit of open files (ulimit -n, or LimitNOFILE in a unit of systemd)";
 
-/** The voters for which a leader waits. A restored server counts as empty until it has joined. */
+const REASONS_TO_WAIT = {
+  "new ensemble": "A new ensemble needs all its voters once, because a missing one may have data.",
+  "lost writes": "They may have acknowledged writes that no other server has.",
+  "unchecked leader":
+    "The leader may well have all writes, but it runs Apache ZooKeeper or an older Zoetrope, " +
+    "which does not check that. So this empty server does not count for its quorum.",
+} as const;
+
+/** The voters for which an ensemble waits, and why. */
 export interface WaitForData {
   readonly absent: readonly ServerId[];
   readonly empty: readonly ServerId[];
 
-  /** Whether none of the voters that are present has data. */
-  readonly mayBeNew: boolean;
+  /** Those whose history a restore or a standalone server has written. */
+  readonly restored: readonly ServerId[];
+  readonly cause: keyof typeof REASONS_TO_WAIT;
+
+  /** The servers on which `force-new-ensemble` ends the wait. All of them may need it. */
+  readonly commandOn: readonly ServerId[];
 }
 
-export function explainWait({ absent, empty, mayBeNew }: WaitForData, paths: ServerPaths): string {
+export function explainWait(
+  { absent, empty, restored, cause, commandOn }: WaitForData,
+  config: ServerPaths & Pick<ServerConfig, "serverId">,
+): string {
   const list = (title: string, ids: readonly ServerId[]): string =>
     ids.length === 0 ? "" : `${title}: server ${ids.join(", ")}. `;
 
-  const reason = mayBeNew
-    ? "A new ensemble needs all its voters once, because a missing one may have data."
-    : "They may have acknowledged writes that no other server has.";
-  const remedy =
-    absent.length > 0 ? "Start the missing servers." : "Check the empty ones' volumes.";
+  const who =
+    list("Missing", absent) +
+    list("Empty", empty) +
+    list("Restored or formerly standalone", restored);
+  const remedy = absent.length > 0 ? "Start the missing servers." : "Check their volumes.";
+
+  // Only the server that needs the command knows its paths.
+  const command = commandOn.includes(config.serverId)
+    ? "stop this server, run the following command, and start the server again. Repeat that on " +
+      `each server that still asks for it: ${commandFor(config, "force-new-ensemble")}`
+    : `run force-new-ensemble on server ${commandOn.join(", ")}, as the log there says.`;
 
   return (
-    `The ensemble waits for servers with data. ${list("Missing", absent)}${list("Empty", empty)}` +
-    `${reason} ${remedy} Only if their data is lost for good or never existed, continue without ` +
-    "it: stop this server, run the following command, and start the server again: " +
-    commandFor(paths, "force-new-ensemble")
+    `The ensemble waits for servers with data. ${who}${REASONS_TO_WAIT[cause]} ${remedy} ` +
+    `Only if their data is lost for good or never existed, continue without it: ${command}`
   );
 }
 

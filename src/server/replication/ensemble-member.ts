@@ -209,11 +209,8 @@ export class EnsembleMember {
       membership: this.membership,
       reaches: (id) => this.reaches(id),
       isLooking: () => this.suspicion.isLooking,
-      peersWithoutEpoch: () => {
-        // Apache's leader sends no heartbeats, but its vote shows its epoch.
-        const vote = this.election?.chart.context.proposal;
-        return [...this.suspicion.withoutEpoch, ...(vote?.peerEpoch === 0 ? [vote.leader] : [])];
-      },
+      vote: () => this.election?.chart.context.proposal ?? null,
+      heartbeatOf: (id) => this.#electionPort.detectors.get(id)?.latest ?? null,
     });
   }
 

@@ -19,9 +19,9 @@ export const forceNewEnsembleCommandLine = commandLine(
   The server keeps its data, and continues with the voters that its zoo.cfg lists now, or as a
   standalone server.
 
-  The command also ends a wait for servers with data (EMPTY_SERVER). For that, run it on any one
-  server that reports the wait. The servers continue from their newest data, which may be none.
-  This counts only for the server's next start.
+  The command also ends a wait for servers with data (EMPTY_SERVER). For that, run it on a server
+  whose message asks for it. The servers continue from their newest data, which may be none. This
+  counts only for the server's next start.
 
   The earlier voters must never run again with their old configuration. Writes that only they have
   are lost. Sessions continue. Run the command for each remaining server, before you start any.`,

@@ -81,13 +81,6 @@ export class Suspicion {
       .map(({ id }) => id);
   }
 
-  /** The members whose heartbeats say that they have no leader's history. */
-  get withoutEpoch(): ServerId[] {
-    return this.#heartbeats
-      .filter(({ heartbeat }) => heartbeat.currentEpoch <= 0)
-      .map(({ id }) => id);
-  }
-
   /** Starts the host's timer for the beats, which repeats itself. */
   startTimer(): void {
     const { timers, config } = this.#options;

@@ -46,6 +46,9 @@ export interface ConfigurationHistory {
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
 
+  /** The whole quorum rule in each peer's last vote, if its configurations are not ours. */
+  readonly peerQuorums = new Map<ServerId, QuorumConfig>();
+
   /** The configuration in force, with its own quorum rule and its text. */
   #current: Membership;
   #ownQuorum: QuorumConfig;

@@ -45,6 +45,7 @@ export class PeerConfigurations {
     const ours = this.#membership.text;
     if (text === null || text === "" || text === ours) {
       this.#latest.delete(from);
+      this.#membership.peerQuorums.delete(from);
       return null;
     }
 
@@ -69,7 +70,7 @@ export class PeerConfigurations {
   }
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
-    const { current, addresses } = this.#membership;
+    const { current, addresses, peerQuorums } = this.#membership;
 
     const theirs = text.length > MAX_CONFIGURATION_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
@@ -93,6 +94,7 @@ export class PeerConfigurations {
     }
 
     const quorum = quorumOf(theirs);
+    peerQuorums.set(from, { ...quorum, also: additionalConfigurationsIn(text) });
     return JSON.stringify(quorum) === JSON.stringify(quorumOf(current)) ? null : quorum;
   }
 }
