@@ -44,7 +44,7 @@ export interface ScenarioOptions extends Pick<SimServerOptions, "stopwatch" | "t
   readonly disk?: { readonly minDelayMs: number; readonly maxDelayMs: number };
   /** Called for every input of every server, with the effects that the input caused. */
   readonly observed?: (server: SimServer, input: Input, effects: readonly Effect[]) => void;
-  /** Receives the lines of every server's trace (linearizability/traces). */
+  /** Receives the lines of every server's trace. */
   readonly traced?: (server: number, line: string) => void;
 }
 

@@ -38,7 +38,7 @@ CompiledTable.prototype.effects = function (state, column) {
 };
 
 /** Reports what the charts do, until the returned function is called. */
-function watch(listen: (taken: Taken) => void): () => void {
+export function watchTaken(listen: (taken: Taken) => void): () => void {
   const interpreter = watchTransitions((transitions) => transitions.forEach(report));
   listener = listen;
 
@@ -50,7 +50,7 @@ function watch(listen: (taken: Taken) => void): () => void {
 
 /** Appends to `taken` what the charts do while `run` executes. */
 export function collectTransitions(taken: Taken[], run: () => void): void {
-  const stop = watch((transition) => taken.push(transition));
+  const stop = watchTaken((transition) => taken.push(transition));
   try {
     run();
   } finally {
@@ -77,7 +77,7 @@ export class TransitionCounts {
   readonly #counts = new Map<string, { readonly taken: Taken; count: number }>();
 
   during(run: () => void): void {
-    const stop = watch(this.#count);
+    const stop = watchTaken(this.#count);
     try {
       run();
     } finally {
@@ -86,7 +86,7 @@ export class TransitionCounts {
   }
 
   async duringAsync<T>(run: () => T | Promise<T>): Promise<T> {
-    const stop = watch(this.#count);
+    const stop = watchTaken(this.#count);
     try {
       return await run();
     } finally {

@@ -3,8 +3,9 @@
  * This module must be loaded before those of the server.
  */
 import { workerData } from "node:worker_threads";
+import { keyOf, type Taken, watchTaken } from "../../../linearizability/steps/transitions.ts";
 import type { Reach } from "../campaign.ts";
-import { countTransitions, TRANSITIONS } from "./transitions.ts";
+import { TRANSITIONS } from "./transitions.ts";
 
 const { withTransitions, pieceCount } = workerData as {
   withTransitions: boolean;
@@ -17,7 +18,18 @@ shared.pieceCounts ??= new Uint32Array(pieceCount);
 const pieces = shared.pieceCounts;
 
 const transitions = new Uint32Array(withTransitions ? TRANSITIONS.length : 0);
-if (withTransitions) countTransitions(transitions);
+const indexOf = (taken: Taken): number =>
+  TRANSITIONS.findIndex(
+    ({ file, name }) => file === `chart ${taken.chart}` && name === keyOf(taken),
+  );
+
+if (withTransitions) {
+  const indexes = new Map<string, number>();
+  watchTaken((taken) => {
+    const index = indexes.getOrInsertComputed(Object.values(taken).join(" "), () => indexOf(taken));
+    if (index >= 0) transitions[index]!++;
+  });
+}
 
 /** What was executed while the modules were loaded. It counts once in every run. */
 let atLoad: Uint32Array | undefined;

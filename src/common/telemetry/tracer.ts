@@ -1,8 +1,7 @@
 /**
  * Writes a server's trace: the steps of its statecharts ("charts"), the relevant packets, and which
- * txns it logged, applied and made durable. `npm run check:linearizability -- --only-traces`
- * replays a trace through the charts, and `zoetrope explain` finds outages in it. Tracing is off by
- * default, so the code that writes to a trace holds a `Tracer | null`.
+ * txns it logged, applied and made durable. `zoetrope explain` finds outages in a trace. Tracing is
+ * off by default, so the code that writes to a trace holds a `Tracer | null`.
  *
  * A line is a JSON array that begins with its number; see trace.schema.ts. Frequent lines are
  * formatted by hand, and payloads are never written: a packet is represented by its type and zxid.
