@@ -1,5 +1,5 @@
-/** The secret for the passwords of sessions ends none of them, and no other user can read it. */
-import { chmodSync, copyFileSync, existsSync, mkdirSync, statSync } from "node:fs";
+/** The secret for session passwords ends no session. No other user can read it or the data. */
+import { chmodSync, copyFileSync, existsSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
@@ -96,4 +96,24 @@ test("only the owner can read the secret, also in an open directory", async () =
   await server.serves();
   expect(modeOf(file)).toBe("600");
   expect(existsSync(`${file}.tmp`)).toBe(false);
+});
+
+test("other users can read no log and no snapshot, also in an open directory", async () => {
+  await using ensemble = await startEnsemble({ servers: 1, start: false });
+  const server = ensemble.server(1);
+  mkdirSync(server.filesDir, { recursive: true });
+  chmodSync(server.filesDir, 0o755);
+
+  // The server inherits the umask, which must not be what protects the files.
+  const umask = process.umask(0o022);
+  server.start();
+  process.umask(umask);
+
+  await server.serves();
+  await expectSecretInUse(ensemble);
+  await server.stop();
+
+  const names = readdirSync(server.filesDir).filter((name) => /^(log|snapshot)\./.test(name));
+  const modes = names.map((name) => `${name} ${modeOf(join(server.filesDir, name))}`);
+  expect(modes.sort()).toEqual(["log.1 640", "snapshot.0 640"]);
 });

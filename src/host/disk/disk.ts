@@ -40,10 +40,10 @@ export interface Modes {
 }
 
 /**
- * The directory keeps other users out. If the operator has created the directory, the files are as
- * readable as Apache ZooKeeper's, except for the session secret.
+ * Logs and snapshots have the data of protected znodes and the hashes of passwords. A directory that
+ * the server has not created may be open to all users, so each file keeps them out too.
  */
-export const SERVER_MODES: Modes = { file: 0o644, directory: 0o750 };
+export const SERVER_MODES: Modes = { file: 0o640, directory: 0o750 };
 
 export const OWNER_ONLY: Modes = { file: 0o600, directory: 0o700 };
 
