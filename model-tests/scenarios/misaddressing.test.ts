@@ -213,6 +213,45 @@ test.for(["missing", "damaged"])(
   },
 );
 
+test("a copy of only the snapshots and logs keeps its id through restarts", async () => {
+  const { ensemble, leader } = await serving(3);
+  const id = idOf(leader);
+  await ensemble.get(ensemble.client().create("/a", ""));
+  await ensemble.run(5000);
+
+  for (const server of ensemble.servers) server.crash({ losesPower: false });
+  for (const name of [...leader.disk.files("snap").keys()]) {
+    if (!/^(snapshot|log)\./.test(name)) leader.disk.remove("snap", name);
+  }
+
+  for (const start of ["first", "second"]) {
+    leader.start();
+    await ensemble.run(1000);
+    expect(idOf(leader), `the id after the ${start} start`).toBe(id);
+    leader.crash({ losesPower: false });
+  }
+});
+
+test("an id is only proposed after Apache has written the epoch, and the others confirm it", async () => {
+  const { ensemble, leader } = await serving(3);
+  const id = idOf(leader);
+  const epoch = epochOf(leader);
+  await ensemble.run(5000);
+
+  for (const server of ensemble.servers) {
+    server.crash({ losesPower: false });
+    server.disk.put("snap", "currentEpoch", Buffer.from(String(epoch)));
+  }
+
+  leader.start();
+  await ensemble.run(1000);
+  expect(leader.server?.member.identity.stored).toEqual({ id, proposedIn: epoch });
+
+  for (const server of ensemble.servers) if (server !== leader) server.start();
+  await ensemble.run(2000);
+  expect(ensemble.servers.map(idOf)).toEqual([id, id, id]);
+});
+
 test("an id is chosen without an election as soon as a quorum knows of ids, as at the end of an upgrade", async () => {
   const likeApache = vi.spyOn(LeaderRole.prototype, "identitiesOf").mockReturnValue(new Map());
   onTestFinished(() => likeApache.mockRestore());

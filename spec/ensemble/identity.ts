@@ -7,7 +7,8 @@
  * FOLLOWERINFO the promise, NEWLEADER the proposal, and UPTODATE the decision.
  *
  * Apache's servers take no part. If too many of them were in the election, pings carry the proposal
- * and the decision later in the epoch.
+ * and the decision later in the epoch. Nor do they pass the id on to a new disk, so the recovery
+ * turns a decided id back into a proposal if Apache has used the directory.
  */
 import { isQuorum, type QuorumConfig } from "../quorum.ts";
 import type { Epoch, ServerId } from "../vocabulary.ts";

@@ -14,6 +14,9 @@ import type { ServerId } from "../../../spec/vocabulary.ts";
 
 export const REPAIR_METADATA = "repair";
 
+/** Says only that the file is not Apache's. */
+export const NO_CONFIGURATIONS = "[]";
+
 export function originIn(epochMetadata: string | null): Origin {
   const isOrigin = epochMetadata === "standalone" || epochMetadata === "restored";
   return isOrigin ? epochMetadata : "ensemble";

@@ -45,7 +45,7 @@ import {
 import type { DiskClient } from "./disk-client.ts";
 import { EPOCH_ENDS_FILE, isInEpochOfEarlierRestore, withEpochEnds } from "./earlier-records.ts";
 import { ACCEPTED_COPY, type EpochFiles, type EpochRead, filesOf } from "./epoch-files.ts";
-import { originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
+import { NO_CONFIGURATIONS, originIn, REPAIR_METADATA } from "./epoch-metadata.ts";
 import {
   hasImpossibleZxid,
   isTemporary,
@@ -198,6 +198,9 @@ export class Recovery {
 
   /** The second line of currentEpoch. */
   #epochMetadata: string | null = null;
+
+  /** Whether Apache ZooKeeper has written currentEpoch, which then has no second line. */
+  #isEpochOfApache = false;
 
   #declaration: Declaration | null = null;
 
@@ -511,11 +514,13 @@ export class Recovery {
   // ---- reading the epoch files
 
   *#readEpochs(): Job<RecoveryEvent> {
-    const { epochs, mark } = this.#options;
+    const { config, epochs, mark } = this.#options;
     if (this.#snapFileNames.has(IDENTITY_FILE)) yield* epochs.readIdentity();
 
     const current = yield* this.#readEpochFile("currentEpoch");
     this.#epochMetadata = current.epochMetadata;
+    this.#isEpochOfApache =
+      config.logsTxns && (current.epoch ?? 0) > 0 && current.epochMetadata === null;
     const accepted = yield* this.#readAcceptedEpochs();
 
     // An interrupted write of currentEpoch can explain why the log is ahead of that file. If the
@@ -658,7 +663,11 @@ export class Recovery {
       yield* write(disk, "snap", this.#asidePrefix + file, 0, [content], options);
     }
 
-    yield* epochs.store(kind, epoch, kind === "currentEpoch" ? this.#epochMetadata : null);
+    // A copy without epoch files keeps its id, so the new file must not look like Apache's.
+    const keepsId = this.#snapshot.ensembleId !== null && !this.#isEpochOfApache;
+    const epochMetadata = this.#epochMetadata ?? (keepsId ? NO_CONFIGURATIONS : null);
+
+    yield* epochs.store(kind, epoch, kind === "currentEpoch" ? epochMetadata : null);
     return { type: "EPOCH_WRITTEN" };
   }
 
@@ -751,12 +760,7 @@ export class Recovery {
     }
 
     if (result.damage === null && result.lastZxid > 0) yield* this.#completeLineage();
-
-    // The id in the data counts, because an operator may have copied the data without the file.
-    const { ensembleId } = this.#snapshot;
-    if (config.epochFiles && ensembleId !== null && ensembleId !== decidedId(epochs.identity)) {
-      yield* until((done) => epochs.writeIdentity({ id: ensembleId, proposedIn: null }, done));
-    }
+    if (config.epochFiles) yield* this.#settleIdentity(result);
 
     const hasHistory = result.lastZxid !== NO_ZXID;
     recovered(result, {
@@ -769,12 +773,31 @@ export class Recovery {
     });
   }
 
+  /** Decides which id of an ensemble this server has, and whether that id is still decided. */
+  *#settleIdentity({ acceptedEpoch, damage }: RecoveryResult): Job {
+    const { epochs } = this.#options;
+
+    // The id in the data counts, because an operator may have copied the data without the file.
+    const inFile = decidedId(epochs.identity);
+    const id = this.#snapshot.ensembleId ?? inFile;
+    if (id === null || (id === inFile && !this.#isEpochOfApache)) return;
+
+    // Apache's servers do not pass the id on to a new disk, so a quorum may have forgotten it. It
+    // becomes a proposal again, which is as recent as any that this server may have accepted.
+    const proposedIn = this.#isEpochOfApache ? acceptedEpoch : null;
+    yield* until((done) => epochs.writeIdentity({ id, proposedIn }, done));
+
+    // Otherwise the next start would take the id from the snapshot again.
+    const isSnapshotOutdated = this.#isEpochOfApache && this.#snapshot.ensembleId !== null;
+    if (isSnapshotOutdated && damage === null) yield* this.#renewSnapshot(null);
+  }
+
   /** Adds to the lineage what earlier builds have recorded in other places. */
   *#completeLineage(): Job {
-    const { config, disk, database, environment } = this.#options;
+    const { disk, database } = this.#options;
     const { lineage } = database;
 
-    const loaded = this.#snapshots.find(({ name }) => name === this.#snapshot.name);
+    const loaded = this.#loadedSnapshot;
     if (loaded !== undefined && this.#snapFileNames.has(EPOCH_ENDS_FILE)) {
       lineage.adopt(yield* withEpochEnds(disk, lineage.current, loaded.zxid));
     }
@@ -788,8 +811,17 @@ export class Recovery {
 
     // The next start txn, or an attempt to lead, erases the evidence, so the result is stored now.
     lineage.adopt(completed);
-    const { ensembleId } = this.#snapshot;
-    const compression = loaded?.compression ?? config.compression;
+    yield* this.#renewSnapshot(this.#snapshot.ensembleId);
+  }
+
+  get #loadedSnapshot(): SnapshotFile | undefined {
+    return this.#snapshots.find(({ name }) => name === this.#snapshot.name);
+  }
+
+  /** Writes the tree to a snapshot that the next start loads instead of the present one. */
+  *#renewSnapshot(ensembleId: string | null): Job {
+    const { config, disk, database, environment } = this.#options;
+    const compression = this.#loadedSnapshot?.compression ?? config.compression;
     yield* writeSnapshot({ ...config, compression, disk, database, environment, ensembleId });
     this.#snapshot = { name: snapshotName(database.lastProcessedZxid, compression), ensembleId };
   }
