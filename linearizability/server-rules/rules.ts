@@ -3,14 +3,14 @@
  * so does the check of a real run's steps. "The reference tree" is a simple model of the znodes and
  * sessions (spec/models), to which every txn is applied.
  */
+import { SESSION_GUARANTEES } from "../../spec/invariants/session.invariants.ts";
 
 /** Each rule by name, with the sentence that the message of its violation begins with. */
 export const SERVER_RULES = {
   TreeFollowsModel: "A server's znodes and sessions are those of the reference tree at its zxid.",
   SessionIdsAreNew: "No session is opened twice.",
   SessionExpiresOnce: "A leader expires only a session that is still open.",
-  ExpiryNotEarly:
-    "A session expires only a whole timeout after its client's last answered request.",
+  ExpiryNotEarly: SESSION_GUARANTEES.ExpiryNotEarly,
   DeadlinesAreKept:
     "A leader expires a session when its deadline has passed, and sets no deadline far ahead.",
   RemovalNotEarly:

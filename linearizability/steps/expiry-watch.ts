@@ -6,6 +6,7 @@
  * that in its network. Here the ACKs tell: a link is FIFO, so a leader that has got an ACK has also
  * got the report of the learner's last tick before it.
  */
+import { SESSION_HOLDS } from "../../spec/invariants/session.invariants.ts";
 import { formatSessionId, type SessionId } from "../../spec/vocabulary.ts";
 import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import type { Server } from "../../src/server/server.ts";
@@ -106,14 +107,15 @@ export class ExpiryWatch {
 
   #check(leader: Server, id: SessionId): void {
     const { timeoutMs = 0, answers = [] } = this.#sessions.get(id) ?? {};
-    const bindingMs = this.#signs.lastBindingMs(answers, leader);
-    const sinceMs = this.#clock.nowMs - bindingMs;
+    const { nowMs } = this.#clock;
+    const heardMs = this.#signs.lastBindingMs(answers, leader);
+    const holds = SESSION_HOLDS.ExpiryNotEarly({ nowMs, heardMs, timeoutMs });
 
-    this.#verdict.require("ExpiryNotEarly", sinceMs >= timeoutMs, () => {
-      const { server } = answers.find(({ arrivedMs }) => arrivedMs >= bindingMs)!;
+    this.#verdict.require("ExpiryNotEarly", holds, () => {
+      const { server } = answers.find(({ arrivedMs }) => arrivedMs >= heardMs)!;
       return (
         `s${leader.config.serverId} expires session ${formatSessionId(id)}, whose timeout is ` +
-        `${timeoutMs} ms, only ${Math.floor(sinceMs)} ms after s${server} got such a request`
+        `${timeoutMs} ms, only ${Math.floor(nowMs - heardMs)} ms after s${server} got such a request`
       );
     });
   }

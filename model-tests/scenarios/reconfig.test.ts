@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { configOf, ScenarioEnsemble } from "../../harness/in-memory/scenario-ensemble.ts";
 import { testSeeds } from "../../harness/shard.ts";
 import type { ZooKeeper } from "../../src/client/zookeeper.ts";
-import { hasListedRole } from "../models/servers/commit-ghost.ts";
+import { hasListedRole } from "../simulator/roles.ts";
 import { SHARED, writeInPipelines } from "./pipelines.ts";
 
 const OPTIONS = {

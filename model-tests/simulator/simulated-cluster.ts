@@ -22,9 +22,9 @@ import { parseConfig, type ServerConfig, withMyId } from "../../src/server/confi
 import type { Server } from "../../src/server/server.ts";
 import { clientRuntime } from "../../src/testing/host/client-runtime.ts";
 import { Random } from "../../src/testing/random.ts";
-import { hasListedRole } from "../models/servers/commit-ghost.ts";
 import { type Groups, settingsOfGroups } from "./groups.ts";
 import { Oracle } from "./oracle/oracle.ts";
+import { hasListedRole } from "./roles.ts";
 import { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS, SimulatedRoutes } from "./simulated-routes.ts";
 import type { VirtualTime } from "./virtual-time.ts";
@@ -101,17 +101,14 @@ export class SimulatedCluster implements Testbed {
       answerMs: 60 + 60 * (networkMs + diskMs),
     });
 
-    this.network = new SimulatedRoutes(
-      this.ids,
-      {
-        clock: time.clock,
-        random,
-        minDelayMs: networkMs / 10,
-        maxDelayMs: networkMs,
-        torn: true,
-      },
-      this.oracle.tap,
-    );
+    this.network = new SimulatedRoutes(this.ids, {
+      clock: time.clock,
+      random,
+      minDelayMs: networkMs / 10,
+      maxDelayMs: networkMs,
+      torn: true,
+      tap: this.oracle.tap,
+    });
 
     this.servers = this.ids.map(
       (id) =>

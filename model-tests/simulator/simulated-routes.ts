@@ -15,7 +15,7 @@ import {
 } from "../../harness/processes/testbed.ts";
 import { CLIENT_PORT } from "../../src/testing/ensemble-config.ts";
 import { type NetworkOptions, SimNetwork } from "../../src/testing/host/network.ts";
-import type { Accept, Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
+import type { Path, Stream, StreamEnd } from "../../src/testing/host/tcp.ts";
 
 /** All simulated servers use the same ports. */
 export const PORTS: Readonly<Record<LinkKind, number>> = {
@@ -23,12 +23,6 @@ export const PORTS: Readonly<Record<LinkKind, number>> = {
   quorum: 2888,
   election: 3888,
 };
-
-/**
- * Wraps the function with which a server accepts a client's connection, so that the oracle sees the
- * bytes. `order` numbers the connections in the order in which clients began to open them.
- */
-export type Tap = (server: number, order: number, accept: Accept) => Accept;
 
 export class SimulatedRoutes extends SimNetwork implements Routes {
   readonly peerLinks: Route[] = [];
@@ -38,13 +32,10 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
 
   readonly #ids: readonly number[];
   readonly #groups = new Set<readonly Route[]>();
-  readonly #tap: Tap;
   #lastGroup = 0;
-  #lastConnection = 0;
 
-  constructor(ids: readonly number[], options: NetworkOptions, tap: Tap) {
+  constructor(ids: readonly number[], options: NetworkOptions) {
     super(options);
-    this.#tap = tap;
     this.#ids = ids;
 
     for (const from of ids) {
@@ -85,14 +76,6 @@ export class SimulatedRoutes extends SimNetwork implements Routes {
   override connect(address: string, end: StreamEnd): Stream {
     const meant = address.slice(address.indexOf(".") + 1);
     return super.connect(this.detours.get(`${end.host} ${meant}`) ?? meant, end);
-  }
-
-  protected override listenerOf(address: string): () => Accept | undefined {
-    const listener = super.listenerOf(address);
-    this.#lastConnection++;
-    const order = this.#lastConnection;
-    if (!address.endsWith(`:${PORTS.client}`)) return listener;
-    return () => listener() && this.#tap(this.serverOf(address), order, listener()!);
   }
 
   /** The port of an observer master shares the faults of the quorum port. */

@@ -1,101 +1,47 @@
 /**
- * Invariants of sessions that can be judged from the committed txns and from what clients were
- * told. The model checker and the history checker evaluate them. When a session may expire, and
- * what becomes of its ephemeral nodes, is checked by the simulator instead.
- *
- * This file also defines the view of a txn that the other invariants for clients use.
+ * The guarantees about sessions (docs/guarantees.md). The searches, the simulator and the step check
+ * all call these statements. Each collects the facts in its own way, and none takes a number from
+ * production's code. Times are in ms, on one clock.
  */
 
-/** A committed txn, reduced to what the invariants need. */
-export interface TxnHeader {
-  readonly zxid: number;
-  readonly session: string;
-  /** The number that the client gave its request. */
-  readonly cxid: number;
-  /**
-   * open and close: of the session. error: a failed write, which has a zxid but changed nothing.
-   */
-  readonly kind: "open" | "close" | "write" | "error";
+/** The sentence of each guarantee, by the name of its statement in `SESSION_HOLDS`. */
+export const SESSION_GUARANTEES = {
+  ExpiryNotEarly:
+    "A session expires only a whole timeout after its client's last answered request.",
+  ExpiryNotLate: "Without faults, a silent session expires soon after its timeout.",
+  ConnectedMeansAlive:
+    "No answer lets the owner of an ephemeral node believe in a session that has expired.",
+  ExpiredOnlyIfClosed:
+    "A client is told that its session has expired only if the session has ended.",
+  NoWriteReturns: "After an answer on a newer connection, no write from an older one takes effect.",
+} as const;
+
+/** A client gives up its connection after this share of its timeout without an answer. */
+export const TRUSTED_SHARE = 2 / 3;
+
+/** A session at some moment. Its timeout counts from `heardMs`. */
+export interface Silence {
+  readonly nowMs: number;
+  readonly heardMs: number;
+  readonly timeoutMs: number;
 }
 
-/** Committed txns in zxid order. */
-export interface WithLog {
-  readonly log: readonly TxnHeader[];
-}
+export const SESSION_HOLDS = {
+  /** A leader proposes the expiry. */
+  ExpiryNotEarly: ({ nowMs, heardMs, timeoutMs }: Silence): boolean => nowMs >= heardMs + timeoutMs,
 
-/** A committed txn with the node that it writes. */
-export interface LoggedTxn extends TxnHeader {
-  /** The path that was written; "" if there is none. */
-  readonly path: string;
-  /** Whether it creates an ephemeral node there. */
-  readonly ephemeral: boolean;
-}
+  /** The session still lives. `graceMs` is the time that the servers may need to notice its end. */
+  ExpiryNotLate: ({ nowMs, heardMs, timeoutMs }: Silence, graceMs: number): boolean =>
+    nowMs < heardMs + timeoutMs + graceMs,
 
-/** The committed txns in zxid order, and what each client knows about its session. */
-export interface SessionView {
-  readonly log: readonly LoggedTxn[];
-  readonly clients: readonly {
-    /** Such as "connected" or "expired", as the client sees it. */
-    readonly phase: string;
-    readonly session: string;
-    /** Whether a reply contained SESSIONMOVED. */
-    readonly gotSessionMoved: boolean;
-    /** Whether the session is local: only its server knows it, and it ends without a txn. */
-    readonly local?: boolean;
-  }[];
-}
+  /** An owner has got an answer, and its expiry is committed, in either order. */
+  ConnectedMeansAlive: (times: {
+    readonly answeredMs: number;
+    readonly expiredMs: number;
+    readonly timeoutMs: number;
+  }): boolean => times.answeredMs + times.timeoutMs * TRUSTED_SHARE <= times.expiredMs,
 
-/**
- * These must hold in every state. `id` and `name` appear in reports; `sentence` states the rule.
- */
-export const SESSION_INVARIANTS = [
-  {
-    id: "S1",
-    name: "SessionIdsAreNew",
-    sentence: "No session id is used twice.",
-    holds: ({ log }: WithLog) =>
-      areDistinct(log.filter(({ kind }) => kind === "open").map(({ session }) => session)),
-  },
-  {
-    id: "S3",
-    name: "CloseIsFinal",
-    sentence: "After its closeSession no request of a session succeeds.",
-    holds: ({ log }: WithLog) =>
-      log.every(
-        ({ kind, session }, at) =>
-          kind !== "close" || log.slice(at + 1).every((later) => mayFollowClose(later, session)),
-      ),
-  },
-  {
-    id: "S6",
-    name: "NoSessionMovedReply",
-    sentence:
-      "If another server has taken over a client's session, " +
-      "the old server closes the connection instead of returning SESSIONMOVED.",
-    holds: ({ clients }: Pick<SessionView, "clients">) =>
-      clients.every(({ gotSessionMoved }) => !gotSessionMoved),
-  },
-  {
-    id: "S9",
-    name: "ExpiredOnlyIfClosed",
-    sentence: "A client is told that its session has expired only if the session was closed.",
-    holds: ({ log, clients }: Pick<SessionView, "log" | "clients">) =>
-      clients.every(
-        ({ phase, session, local }) => phase !== "expired" || local || isClosed(log, session),
-      ),
-  },
-] as const;
-
-function isClosed(log: readonly LoggedTxn[], session: string): boolean {
-  return log.some((txn) => txn.kind === "close" && txn.session === session);
-}
-
-/** Whether this txn is allowed after the closeSession of `closedSession`. */
-function mayFollowClose({ kind, session }: TxnHeader, closedSession: string): boolean {
-  // A second close is harmless: the client may close the session just as it expires.
-  return session !== closedSession || kind === "error" || kind === "close";
-}
-
-function areDistinct(values: readonly string[]): boolean {
-  return new Set(values).size === values.length;
-}
+  /** A write is committed. Later connections have higher numbers. */
+  NoWriteReturns: (connections: { readonly ofWrite: number; readonly newestAnswered: number }) =>
+    connections.ofWrite >= connections.newestAnswered,
+} as const;

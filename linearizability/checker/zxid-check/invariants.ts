@@ -1,25 +1,17 @@
 /**
- * Rule 11 of docs/reference/checker-rules.md: evaluates those invariants of `spec/invariants` that
- * the history and the servers' logs can decide. The model checker evaluates the same functions on
- * its states. Here each session's operations and txns are converted to the view that the invariants
- * expect. The rule needs complete logs.
+ * Rule 11 of docs/reference/checker-rules.md: evaluates session-invariants.ts on the operations and
+ * txns of each session, and checks that no answer shows an uncommitted txn. It needs complete logs.
  */
 import { group } from "d3-array";
-import { byName } from "../../../spec/invariants/by-name.ts";
-import { CLIENT_INVARIANTS } from "../../../spec/invariants/client.invariants.ts";
-import {
-  type RecordedView,
-  SERVICE_INVARIANTS,
-} from "../../../spec/invariants/service.invariants.ts";
-import { SESSION_INVARIANTS, type TxnHeader } from "../../../spec/invariants/session.invariants.ts";
 import { epochOf, makeZxid, type Zxid } from "../../../spec/vocabulary.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import type { History } from "../../history/history.ts";
 import { isOutOfBand, isWrite, Op, Outcome } from "../../history/operations.ts";
 import { hex } from "../findings/describe.ts";
 import { clientDid, request, stateAt } from "../findings/phrases.ts";
-import type { Findings, Property } from "../findings/violation.ts";
+import type { Findings } from "../findings/violation.ts";
 import { isFailedMulti } from "./requests/model-writes.ts";
+import { SESSION_INVARIANTS, type SessionView, type TxnHeader } from "./session-invariants.ts";
 import { txnTimeUs } from "./sessions/sessions.ts";
 import type { Timeline } from "./timeline/timeline.ts";
 
@@ -31,46 +23,6 @@ const TRUSTED_TIMEOUT_SHARE = 2 / 3;
 /** The tolerated difference between the leader's clock and the history's. */
 const CLOCK_TOLERANCE_US = 100_000;
 
-const PER_SESSION_INVARIANTS = [
-  ...byName(CLIENT_INVARIANTS, "WritesInOrder"),
-  ...byName(SESSION_INVARIANTS, "CloseIsFinal"),
-  ...byName(SERVICE_INVARIANTS, "AcknowledgedIsCommitted", "NoWriteReturns", "ConnectedMeansAlive"),
-];
-
-const REPORTED_AS: Readonly<
-  Record<
-    (typeof PER_SESSION_INVARIANTS)[number]["name"],
-    readonly [Property, anomaly: string, lead: string]
-  >
-> = {
-  WritesInOrder: [
-    "C2 FIFO client order",
-    "writes out of order",
-    "The servers executed a client's writes in a different order than it sent them.",
-  ],
-  CloseIsFinal: [
-    "S3 expiry is final",
-    "write after the session's end",
-    "The servers executed a write of a session that had already ended.",
-  ],
-  AcknowledgedIsCommitted: [
-    "C5 durability",
-    "lost write",
-    "A server acknowledged a write that is not in the committed log.",
-  ],
-  NoWriteReturns: [
-    "P4 no write returns",
-    "write of an older connection returns",
-    "A write from a broken connection took effect after its client had reconnected and got " +
-      "answers.",
-  ],
-  ConnectedMeansAlive: [
-    "P5 a lock has one holder",
-    "client believes in an expired session",
-    "A session expired so soon after a response that its client still relied on its locks.",
-  ],
-};
-
 /** Checks the invariants for each session, and that no answer shows an uncommitted txn. */
 export function checkInvariants(history: History, timeline: Timeline, findings: Findings): void {
   if (timeline.type === null || !timeline.complete) return;
@@ -79,14 +31,13 @@ export function checkInvariants(history: History, timeline: Timeline, findings: 
   const sessions = new SessionViews(history, timeline);
   for (const all of sessions.operations.values()) {
     const view = sessions.viewOf(all);
-    for (const { name, sentence, holds } of PER_SESSION_INVARIANTS) {
+    for (const { property, anomaly, lead, sentence, holds } of SESSION_INVARIANTS) {
       if (holds(view)) continue;
 
       const ops = culprits(all, (some) => !holds(sessions.viewOf(some)));
       // The write that returns is the wrong one, although it was sent first.
-      if (name === "NoWriteReturns") ops.reverse();
+      if (property === "P4 no write returns") ops.reverse();
 
-      const [property, anomaly, lead] = REPORTED_AS[name];
       const facts = [
         ...ops.toSorted((a, b) => a - b).map((i) => sessions.describe(i)),
         ...sessions.describeEnd(all[0]!),
@@ -190,7 +141,7 @@ class SessionViews {
   }
 
   /** Builds the log and the client that the invariants see, from some operations of one session. */
-  viewOf(ops: readonly number[]): RecordedView {
+  viewOf(ops: readonly number[]): SessionView {
     const { session: sessions, conn, zxid, outcome, op } = this.#history.operations;
     const expiry = this.#expiries.get(sessions[ops[0]!]!);
     const rows = [...ops.map((i) => this.#rows.get(i)), expiry].filter((row) => row !== undefined);
@@ -202,9 +153,9 @@ class SessionViews {
     const ownsFromZxid = expiry === undefined ? null : this.#ownsFromZxid(expiry);
     const asOwner = ownsFromZxid === null ? [] : ops.filter((i) => zxid[i]! >= ownsFromZxid);
 
-    const client = {
-      session: "",
-      phase: asOwner.some((i) => this.#believesAt(i, expiry!)) ? "connected" : "disconnected",
+    return {
+      log: rows.sort((a, b) => a - b).map((row) => this.#headerOf(row)),
+      believesAtExpiry: asOwner.some((i) => this.#believesAt(i, expiry!)),
       answers: ops
         .filter((i) => zxid[i]! > 0)
         .map((i) => ({
@@ -215,13 +166,7 @@ class SessionViews {
         })),
       unanswered: ops
         .filter((i) => outcome[i] === Outcome.info && conn[i]! > 0)
-        .map((i) => ({ xid: cxidOf(i), connection: conn[i]!, isWrite: isWrite(op[i]!) })),
-    };
-
-    return {
-      log: rows.sort((a, b) => a - b).map((row) => this.#headerOf(row)),
-      clients: [client],
-      owners: asOwner.length > 0 ? [client.session] : [],
+        .map((i) => ({ xid: cxidOf(i), connection: conn[i]! })),
     };
   }
 
@@ -300,7 +245,6 @@ class SessionViews {
     const { zxids, op } = this.#timeline;
     return {
       zxid: zxids[row]!,
-      session: "",
       cxid: cxidOf(op[row]!),
       kind: this.#kindOf(row),
     };
@@ -324,7 +268,6 @@ function cxidOf(op: number): number {
 
 /** Each epoch has committed a prefix of its txns; no reply may name a later one. */
 function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: Findings): void {
-  const { sentence, holds } = byName(CLIENT_INVARIANTS, "OnlyCommittedIsSeen")[0]!;
   const committed = new Map<number, number>();
   for (const zxid of zxids) committed.set(epochOf(zxid as Zxid), zxid);
 
@@ -335,7 +278,7 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
 
     const epoch = epochOf(seenZxid as Zxid);
     const committedZxid = committed.get(epoch) ?? makeZxid(epoch, 0);
-    if (holds({ committedZxid, clients: [{ seenZxid, wentBack: false }] })) continue;
+    if (seenZxid <= committedZxid) continue;
     findings.add({
       property: "C6 reads return only written values",
       rule: RULE,
@@ -343,7 +286,7 @@ function checkSeenZxids({ operations }: History, { zxids }: Timeline, findings: 
       summary:
         `${clientDid(operations, i)}, in ${stateAt(seenZxid)}. But that transaction was never ` +
         `committed: its epoch ends with ${hex(committedZxid)}.`,
-      expected: sentence,
+      expected: "Clients see only committed data.",
       ops: [i],
       line: operations.completeLine[i]!,
       zxid: seenZxid,

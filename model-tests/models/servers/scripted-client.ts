@@ -1,7 +1,7 @@
 /**
  * A client of the `servers` searches: production's client core, which makes the calls of a script
- * on the simulated host. Its public fields record the answers and events that it has received, for
- * the invariants (spec/invariants/service.invariants.ts).
+ * on the simulated host. The oracle judges its connections. Its public fields are for the goals of
+ * a search.
  */
 
 import {
@@ -14,11 +14,10 @@ import {
   setData,
   sync,
 } from "../../../harness/wire/raw-requests.ts";
-import type { Answer, LostRequest } from "../../../spec/invariants/service.invariants.ts";
 import {
-  formatSessionId,
   formatZxid,
   type LearnerKind,
+  type SessionId,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
 import { ConnectionCore } from "../../../src/client/connection/connection-core.ts";
@@ -32,7 +31,6 @@ import { kindOf, RequestKind } from "../../../src/server/requests/base/request-k
 import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { SimEnsemble } from "../../../src/testing/host/sim-ensemble.ts";
 import { ClientWire, type Habit } from "./client-wire.ts";
-import type { CommitGhost } from "./commit-ghost.ts";
 
 const SESSION_TIMEOUT_MS = 3000;
 /** The xid of a script's first request; client A has made three before, to set up the run. */
@@ -92,35 +90,22 @@ export interface ScriptedClientOptions {
   readonly servers: readonly number[];
   readonly habit: Habit | undefined;
   readonly ensemble: SimEnsemble;
-  readonly ghost: CommitGhost;
-  /** The greatest zxid with which any client's write has been acknowledged. */
-  acknowledgedZxid(): number;
-  /** Something has happened that an invariant may depend on. */
+  /** Adds a line to the history of the run. */
   happened(text: () => string): void;
 }
 
 export class ScriptedClient {
   readonly name: string;
-  readonly answers: Answer[] = [];
-  readonly unanswered: LostRequest[] = [];
-  readonly syncs: { readonly acknowledgedBefore: number; readonly known: number }[] = [];
-  watches: { readonly path: string; readonly since: number }[] = [];
 
-  /** The greatest zxid in a reply or an event. */
-  seenZxid = 0;
-  /** Whether a reply had a smaller zxid than the one before it. */
-  wentBack = false;
-  gotSessionMoved = false;
-  /** Whether a reply has reflected a change whose watch event had not arrived yet. */
-  late = false;
+  /** By their numbers: the zxids of the successful writes, and the requests without an answer. */
+  readonly written = new Map<number, number>();
+  readonly unanswered: number[] = [];
 
-  /** Whether its server has applied everything and it has read everything. */
-  settled = false;
+  /** The zxid of the answer to its last sync. */
+  syncedZxid = 0;
   hasLock = false;
   /** The servers that it has left because they were silent. */
   readonly silentServers: string[] = [];
-  /** Whether only its server knows its session. */
-  local = false;
   readWithoutLeader = false;
 
   readonly wire: ClientWire;
@@ -130,10 +115,7 @@ export class ScriptedClient {
   /**
    * By the xid on the wire. Everything else names a request by its `number`, which never repeats.
    */
-  readonly #pending = new Map<
-    number,
-    { readonly number: number; readonly call: Call; readonly acknowledgedBefore: number }
-  >();
+  readonly #pending = new Map<number, { readonly number: number; readonly call: Call }>();
   #calls = 0;
   #batches: (readonly Call[])[] = [];
 
@@ -195,8 +177,8 @@ export class ScriptedClient {
     return doubts && phase === "connected" ? "suspended" : phase;
   }
 
-  get session(): string {
-    return formatSessionId(this.#core.connection.sessionId);
+  get session(): SessionId {
+    return this.#core.connection.sessionId as SessionId;
   }
 
   /** The host that it is connected to; "" if there is none. */
@@ -253,17 +235,16 @@ export class ScriptedClient {
     this.#pending.set(request.xid, {
       number,
       call,
-      acknowledgedBefore: this.#options.acknowledgedZxid(),
     });
     const remark = request.xid === number ? "" : ` with xid ${request.xid}`;
     this.#options.happened(() => `${this.name} asks #${number} ${call}${remark}`);
   }
 
-  #replied({ xid: sent, op, err, zxid, generation: connection }: ReplyInfo): void {
-    const { ghost, ensemble, happened } = this.#options;
+  #replied({ xid: sent, op, err, zxid }: ReplyInfo): void {
+    const { ensemble, happened } = this.#options;
     const pending = this.#pending.get(sent);
     if (pending === undefined) return;
-    const { number: xid, call, acknowledgedBefore } = pending;
+    const { number: xid, call } = pending;
     this.#pending.delete(sent);
 
     // The core is in the middle of its own step, so the next batch must wait until that is over.
@@ -275,32 +256,12 @@ export class ScriptedClient {
     );
 
     // Without a zxid, the reply is the client's own: no server has answered.
-    const isWrite = kindOf(op) === RequestKind.write;
-    if (zxid < 0) {
-      this.unanswered.push({ xid, connection, isWrite });
-      return;
-    }
+    if (zxid < 0) this.unanswered.push(xid);
+    if (err !== ErrorCode.OK) return;
 
-    const succeeded = err === ErrorCode.OK;
-    this.wentBack ||= zxid < (this.answers.at(-1)?.zxid ?? 0);
-    this.gotSessionMoved ||= err === ErrorCode.SESSIONMOVED;
-    this.seenZxid = Math.max(this.seenZxid, zxid);
-    this.answers.push({
-      xid,
-      connection,
-      zxid,
-      wrote: succeeded && isWrite,
-    });
-    this.late ||= this.watches.some(({ path, since }) =>
-      ghost.log.some((txn) => txn.path === path && txn.zxid > since && txn.zxid <= zxid),
-    );
-
-    if (!succeeded) return;
+    if (kindOf(op) === RequestKind.write) this.written.set(xid, zxid);
     this.readWithoutLeader ||= this.phase === "readOnly";
-    if (call === "sync") this.syncs.push({ acknowledgedBefore, known: zxid });
-    if (call === "watch /a" && this.watches.length === 0) {
-      this.watches = [{ path: "/a", since: zxid }];
-    }
+    if (call === "sync") this.syncedZxid = zxid;
     if (call === "take /lock") this.hasLock = true;
   }
 
@@ -310,8 +271,6 @@ export class ScriptedClient {
     happened(
       () => `${this.name} sees ${type} ${path}${zxid < 0 ? "" : ` at ${formatZxid(zxid as Zxid)}`}`,
     );
-    this.seenZxid = Math.max(this.seenZxid, zxid);
-    this.watches = this.watches.filter((watch) => watch.path !== path);
     ensemble.clock.after(0, () => this.#call(path === "/a" ? "watch /a" : "take /lock"));
   }
 }

@@ -11,7 +11,7 @@ import type { SessionBounds } from "./bounds.ts";
 import { PROPERTIES, type Property } from "./ghost.ts";
 import { keyOf, save } from "./object-graph.ts";
 import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
-import { SESSION, STEP_MS, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
+import { SESSION, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
 import { World } from "./world.ts";
 
 /** Situations that show that a search has reached the races that it is for. */
@@ -66,9 +66,6 @@ const RELEVANT = {
   // These are only for the log.
   heardAtMs: () => null,
   heardBy: () => null,
-
-  // A confirmation that has taken one step gives the next one all the time that it can get.
-  lastWaitMs: (ms: number) => Math.min(ms, STEP_MS),
 
   // The next wait sets this again.
   waitBeganMs: (ms: number, leases: { awaitsConfirmation: boolean; upstream: unknown }) =>

@@ -12,6 +12,7 @@ import { digestOf } from "../../../harness/requests/request-source.ts";
 import { Frames } from "../../../harness/wire/frames.ts";
 import { isWrite, type Request } from "../../../harness/wire/messages.ts";
 import { difference, formatValue } from "../../../linearizability/server-rules/difference.ts";
+import { SESSION_HOLDS, TRUSTED_SHARE } from "../../../spec/invariants/session.invariants.ts";
 import { type Caller, may } from "../../../spec/models/permissions.ts";
 import { Watches } from "../../../spec/models/watches.ts";
 import type { Change } from "../../../spec/models/znode-tree.ts";
@@ -30,11 +31,13 @@ import {
   describeCall,
   describeVersion,
   hex,
+  NEVER,
+  OUTPUT_DELAY_MS,
   type Session,
   type Version,
 } from "./facts.ts";
 import { type ConnectionContext, Handshake } from "./handshake.ts";
-import { errorsOf, OUTPUT_DELAY_MS } from "./ledger.ts";
+import { errorsOf } from "./ledger.ts";
 import { isTaken, readAnswer, readRequest } from "./messages.ts";
 
 /** A watch event that the server owes to the client. */
@@ -179,7 +182,7 @@ export class Conversation {
     // session.
     const hasJustAnswered =
       Math.max(this.#confirmedMs, answeredMs) === this.context.facts.clock.nowMs;
-    if (session !== null && hasJustAnswered) session.believedUntilMs = 0;
+    if (session !== null && hasJustAnswered) session.ownerAnsweredMs = NEVER;
   }
 
   /** Whether the client has given the server a reason to close the connection. */
@@ -267,7 +270,9 @@ export class Conversation {
   }
 
   get #isSilent(): boolean {
-    return this.context.facts.clock.nowMs - this.#receivedMs > (this.handshake.timeoutMs * 2) / 3;
+    return (
+      this.context.facts.clock.nowMs - this.#receivedMs > this.handshake.timeoutMs * TRUSTED_SHARE
+    );
   }
 
   /** Whether the client is an owner, and has been silent for too long to be answered. */
@@ -489,7 +494,7 @@ export class Conversation {
 
   /** Judges the zxid of an answer against the order of the session's committed writes. */
   #checkOrder(call: Call, zxid: number, { committedWrites, firstAnswers }: Session): void {
-    const { verdict } = this.context.facts;
+    const { verdict, isBesideApache } = this.context.facts;
     const { connection, index } = call;
     const answered = () => `${describeCall(call)} is answered at ${hex(zxid)}`;
 
@@ -503,13 +508,16 @@ export class Conversation {
 
     // The first answer on a connection must show all writes of older connections that took effect.
     if (firstAnswers.has(connection) || this.handshake.response!.readOnly) return;
+    if (isBesideApache && call.xid === Xid.setWatches) return;
+
     firstAnswers.set(connection, zxid);
-    const older = committedWrites.findLast((write) => write.connection < connection);
-    verdict.require(
-      "NoWriteReturns",
-      (older?.zxid ?? 0) <= zxid,
-      () => `${answered()}, before ${describeCall(older!)}`,
-    );
+    for (const write of committedWrites.filter((later) => later.zxid! > zxid)) {
+      verdict.require(
+        "NoWriteReturns",
+        SESSION_HOLDS.NoWriteReturns({ ofWrite: write.connection, newestAnswered: connection }),
+        () => `${answered()}, before ${describeCall(write)}`,
+      );
+    }
   }
 
   /** The right answer to a read. It also checks the events that a setWatches has caused. */

@@ -4,6 +4,7 @@
  * nodes. The limits can be tight, because in virtual time only the network and the disks take any
  * time.
  */
+import { SESSION_HOLDS } from "../../../spec/invariants/session.invariants.ts";
 import type { Conversation } from "./conversation.ts";
 import type { Facts } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
@@ -56,7 +57,7 @@ export class Deadlines {
   }
 
   #checkExpiries(): void {
-    const { verdict, config, signsOfLife } = this.#facts;
+    const { verdict, clock, config, drift, quietSinceMs, signsOfLife } = this.#facts;
 
     // After a leader was given up on suspicion, timeouts begin when Apache would have given it up.
     const beginMs = signsOfLife.lastPreVoteMs + config.syncLimitTicks * config.tickTimeMs;
@@ -66,10 +67,13 @@ export class Deadlines {
 
       // Two ticks can be lost: a server reports its clients every half tick, and the leader rounds
       // a deadline up to a tick and checks it every half tick.
-      const dueMs = 1.01 * Math.max(timeoutMs, ...session.timeoutsMs) + 2 * config.tickTimeMs;
+      const longestMs = Math.max(timeoutMs, ...session.timeoutsMs);
+      const dueMs = (1.01 * longestMs + 2 * config.tickTimeMs) * (1 + drift) + this.#answerMs;
+      const heardMs = Math.max(session.activeMs, beginMs, quietSinceMs);
+      const silence = { nowMs: clock.nowMs, heardMs, timeoutMs: longestMs };
       verdict.require(
         "ExpiryNotLate",
-        this.#isInTime(Math.max(session.activeMs, beginMs), dueMs),
+        SESSION_HOLDS.ExpiryNotLate(silence, dueMs - longestMs),
         () =>
           `${session} with a timeout of ${timeoutMs} ms lives after ` +
           `${this.#waitedMs(session.activeMs)} ms`,

@@ -13,6 +13,7 @@ import type {
   SignsOfLife,
 } from "../../../linearizability/server-rules/signs-of-life.ts";
 import type { ErrorTolerance } from "../../../linearizability/server-rules/tolerated-errors.ts";
+import { SESSION_HOLDS } from "../../../spec/invariants/session.invariants.ts";
 import type { Caller } from "../../../spec/models/permissions.ts";
 import {
   formatSessionId,
@@ -25,6 +26,11 @@ import type { Txn } from "../../../src/common/protocol/txn.ts";
 import type { ServerConfig } from "../../../src/server/config/config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { Verdict } from "./rules.ts";
+
+/** The simulated kernel may take an answer this much later than the server has decided on it. */
+export const OUTPUT_DELAY_MS = 5;
+
+export const NEVER = Number.NEGATIVE_INFINITY;
 
 /** The state of the run as every part of the oracle sees it. `Oracle` implements it. */
 export interface Facts {
@@ -41,6 +47,9 @@ export interface Facts {
 
   /** The share by which the rates of two clocks may differ, such as 0.05. */
   readonly drift: number;
+
+  /** Whether a leader may be like Apache's, which lets a client return before its old writes. */
+  readonly isBesideApache: boolean;
 
   /** Adds a line to the timeline of the run, if somebody reads it. */
   readonly addToTimeline: ((line: string) => void) | undefined;
@@ -169,16 +178,13 @@ export class Session {
   activeMs = 0;
 
   /** The arrival time of the last request that was answered. */
-  servedMs = Number.NEGATIVE_INFINITY;
+  servedMs = NEVER;
 
   /** All answers that the client has received. */
   readonly answers: SignOfLife[] = [];
 
-  /**
-   * Until when the client believes in its ephemeral nodes. A client gives up a connection after two
-   * thirds of its timeout without an answer.
-   */
-  believedUntilMs = 0;
+  /** When the client has got the answer by which it believes in its ephemeral nodes, if it does. */
+  ownerAnsweredMs = NEVER;
 
   /** The latest end of a timeout that a ConnectResponse has granted, counted from its request. */
   grantedUntilMs = 0;
@@ -188,6 +194,15 @@ export class Session {
 
   constructor(id: SessionId) {
     this.id = id;
+  }
+
+  /** Whether a client that is answered at this time gives up before the session's expiry. */
+  givesUpInTime(answeredMs: number): boolean {
+    return SESSION_HOLDS.ConnectedMeansAlive({
+      answeredMs: answeredMs - OUTPUT_DELAY_MS,
+      expiredMs: this.expiredMs,
+      timeoutMs: this.timeoutsMs.length === 0 ? 0 : Math.min(...this.timeoutsMs),
+    });
   }
 
   toString(): string {

@@ -12,7 +12,7 @@ import {
   type RecordOf,
 } from "../../../src/common/protocol/records.ts";
 import type { Server } from "../../../src/server/server.ts";
-import type { Call, Facts, Session } from "./facts.ts";
+import { type Call, type Facts, NEVER, type Session } from "./facts.ts";
 import type { Ledger } from "./ledger.ts";
 import { unlessMalformed } from "./messages.ts";
 
@@ -252,8 +252,7 @@ export class Handshake {
     session.answers.push(facts.signsOfLife.signAt(process, arrivedMs));
 
     if (session.newest.connection === connection && !this.response!.readOnly) {
-      const trustedMs = (Math.min(...session.timeoutsMs) * 2) / 3;
-      session.believedUntilMs = this.ownsEphemerals ? facts.clock.nowMs + trustedMs : 0;
+      session.ownerAnsweredMs = this.ownsEphemerals ? facts.clock.nowMs : NEVER;
     }
   }
 
@@ -291,7 +290,7 @@ export class Handshake {
     session.timeoutsMs.push(Math.min(this.timeoutMs, knownMs ?? this.timeoutMs));
     facts.refinement.timeoutAsked(session.id, this.timeoutMs);
 
-    session.believedUntilMs = 0;
+    session.ownerAnsweredMs = NEVER;
     session.activeMs = facts.clock.nowMs;
 
     // Of two moves that are under way together, a server cannot tell which is the later.

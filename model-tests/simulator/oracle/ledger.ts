@@ -22,6 +22,7 @@ import {
   checkLeaderTxn,
   describeProposal,
 } from "../../../linearizability/server-rules/leader-txns.ts";
+import { SESSION_HOLDS, type Silence } from "../../../spec/invariants/session.invariants.ts";
 import { type Caller, may, storedAcl } from "../../../spec/models/permissions.ts";
 import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
@@ -49,9 +50,6 @@ export interface Proposer {
   readonly appliedZxid: number;
   readonly leadsSinceMs: number;
 }
-
-/** The simulated kernel may take an answer this much later than the server has decided on it. */
-export const OUTPUT_DELAY_MS = 5;
 
 /** A valid line of a simulated member, or nothing. */
 const MEMBER_LINE = /^(server\.\d+=s\d+:\d+:\d+:(participant|observer);\d+)?$/;
@@ -210,11 +208,11 @@ export class Ledger {
     // A closeSession without a cxid is an expiry. The client must have given up before that.
     if (body.type === OpCode.closeSession && cxid === 0 && drift === 0) {
       session.expiredMs = Math.min(session.expiredMs, clock.nowMs);
-      const leftMs = session.believedUntilMs - OUTPUT_DELAY_MS - clock.nowMs;
       verdict.require(
         "ConnectedMeansAlive",
-        leftMs <= 0,
-        () => `${session} expires ${Math.ceil(leftMs)} ms before its client gives up`,
+        session.givesUpInTime(session.ownerAnsweredMs),
+        () =>
+          `${session} expires ${Math.floor(clock.nowMs - session.ownerAnsweredMs)} ms after an answer`,
       );
 
       const grantedMs = session.grantedUntilMs - clock.nowMs;
@@ -269,11 +267,11 @@ export class Ledger {
       );
     }
 
-    const newest = Math.max(...firstAnswers.keys());
+    const newestAnswered = Math.max(...firstAnswers.keys());
     verdict.require(
       "NoWriteReturns",
-      newest <= connection,
-      () => `${takesEffect()}, after an answer on connection ${newest}`,
+      SESSION_HOLDS.NoWriteReturns({ ofWrite: connection, newestAnswered }),
+      () => `${takesEffect()}, after an answer on connection ${newestAnswered}`,
     );
 
     // An error txn of an older connection, with the same xid, may have been taken for this write's.
@@ -300,11 +298,11 @@ export class Ledger {
         session.timeoutsMs.length === 0 || session.timeoutsMs.includes(body.timeOut);
       verdict.require("HandshakeFollowsModel", isGranted, proposes);
     } else if (body.type === OpCode.closeSession) {
-      const earlyMs = this.#lifeLeftMs(session, tree, proposer);
+      const silence = this.#silenceOf(session, tree, proposer);
       verdict.require(
         "ExpiryNotEarly",
-        earlyMs <= 0,
-        () => `${proposes()}, ${Math.ceil(earlyMs)} ms too early`,
+        SESSION_HOLDS.ExpiryNotEarly(silence),
+        () => `${proposes()}, after only ${Math.floor(silence.nowMs - silence.heardMs)} ms`,
       );
       return this.#close(txn, tree);
     } else if (body.type !== OpCode.deleteContainer) {
@@ -315,15 +313,15 @@ export class Ledger {
   }
 
   /**
-   * How long the session must still live. Its timeout runs from the start of the leader, or from
-   * its last answered request. Without faults every answer counts, and otherwise those that the
+   * A session's timeout runs from the start of the leader, or from its last answered request.
+   * Without faults every answer counts, and otherwise those that the
    * leader must respect (signs-of-life.ts).
    */
-  #lifeLeftMs(
+  #silenceOf(
     { id, timeoutsMs, answers }: Session,
     tree: ZnodeTree,
     { leadsSinceMs, process }: Proposer,
-  ): number {
+  ): Silence {
     const { clock, config, quietSinceMs, drift, signsOfLife } = this.#facts;
     const timeoutMs = Math.min(tree.sessions.get(id) ?? 0, ...timeoutsMs);
 
@@ -335,12 +333,12 @@ export class Ledger {
       0,
     );
 
-    const renewedMs = Math.max(
+    const heardMs = Math.max(
       leadsSinceMs,
       reportedMs >= quietSinceMs ? reportedMs : 0,
       signsOfLife.lastBindingMs(answers, process),
     );
-    return renewedMs + timeoutMs * (1 - drift) - clock.nowMs;
+    return { nowMs: clock.nowMs, heardMs, timeoutMs: timeoutMs * (1 - drift) };
   }
 
   /** Judges a closeSession txn, which must list the session's ephemeral nodes. */
@@ -552,9 +550,9 @@ export class Ledger {
       if (error === ErrorCode.SESSIONMOVED && hasMoved && !isOwner) return error;
 
       // During a leadership transfer, the txn of an expiry waits behind earlier requests.
-      return error === ErrorCode.SESSIONEXPIRED && this.#lifeLeftMs(session, tree, proposer) <= 0
-        ? error
-        : 0;
+      const mayExpire = () =>
+        SESSION_HOLDS.ExpiryNotEarly(this.#silenceOf(session, tree, proposer));
+      return error === ErrorCode.SESSIONEXPIRED && mayExpire() ? error : 0;
     }
 
     // The tree does not have the session, so it has ended or is local.

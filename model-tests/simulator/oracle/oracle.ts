@@ -30,7 +30,6 @@ import { watchDeadlines } from "../../../linearizability/server-rules/session-de
 import { SignsOfLife } from "../../../linearizability/server-rules/signs-of-life.ts";
 import { ErrorTolerance } from "../../../linearizability/server-rules/tolerated-errors.ts";
 import type { ElectionContext } from "../../../spec/election/counting.ts";
-import { MAX_WITHOUT_LEADER_MS } from "../../../spec/invariants/service.invariants.ts";
 import {
   counterOf,
   epochOf,
@@ -43,10 +42,11 @@ import { decodeTxn, type Txn } from "../../../src/common/protocol/txn.ts";
 import { patienceMsOf, type ServerConfig } from "../../../src/server/config/config.ts";
 import { isServed } from "../../../src/server/requests/connection/connection-table.ts";
 import type { Server } from "../../../src/server/server.ts";
+import { CLIENT_PORT } from "../../../src/testing/ensemble-config.ts";
 import type { VirtualClock } from "../../../src/testing/host/clock.ts";
 import type { FakeDisk } from "../../../src/testing/host/fake-disk.ts";
+import type { Tap } from "../../../src/testing/host/network.ts";
 import { formQuorum, type Groups } from "../groups.ts";
-import type { Tap } from "../simulated-routes.ts";
 import { Conversation } from "./conversation.ts";
 import { Deadlines } from "./deadlines.ts";
 import { type Call, describeCall, describeVersion, type Facts, hex, Session } from "./facts.ts";
@@ -59,6 +59,9 @@ import { Verdict } from "./rules.ts";
 
 /** For this time after a fault, a server may still act on what it has noticed. */
 const aftermathMsOf = ({ suspectAfterMs }: ServerConfig) => Math.max(1200, 2.4 * suspectAfterMs);
+
+/** For how long a voter without a leader may keep its clients, in the hope of a quick election. */
+const MAX_WITHOUT_LEADER_MS = 1000;
 
 /** The bytes of a link that was held back arrive within this time after its release. */
 const RELEASE_MS = 100;
@@ -133,6 +136,7 @@ export class Oracle implements Facts {
 
   quietSinceMs = Number.POSITIVE_INFINITY;
   drift = 0;
+  isBesideApache = false;
 
   /**
    * The reference tree is copied for each txn. Runs with a large tree do without it, and judge only
@@ -452,9 +456,10 @@ export class Oracle implements Facts {
   }
 
   /** Lets a `Conversation` see the bytes of each client connection that a server accepts. */
-  readonly tap: Tap = (server, connection, accept) => (peer, stream) => {
+  readonly tap: Tap = (address, connection, accept) => (peer, stream) => {
+    const [server, port] = address.slice("s".length).split(":").map(Number) as [number, number];
     const watched = this.#watched.get(server);
-    if (watched === undefined) return accept(peer, stream);
+    if (watched === undefined || port !== CLIENT_PORT) return accept(peer, stream);
 
     const { conversations } = watched;
     const { maxClientCnxns } = this.config;

@@ -5,10 +5,12 @@
  * that never applied.
  */
 import { describeBreach, SERVER_RULES } from "../../../linearizability/server-rules/rules.ts";
+import { SESSION_GUARANTEES } from "../../../spec/invariants/session.invariants.ts";
 
 /** Each rule by name, with the sentence that the message of its violation begins with. */
 export const RULES = {
   ...SERVER_RULES,
+  ...SESSION_GUARANTEES,
   TxnHasRequest:
     "A txn is of a request that its server has received, " +
     "or of a kind that a leader makes by itself.",
@@ -23,7 +25,6 @@ export const RULES = {
   WritesInOrder:
     "A write takes effect at most once, in its session's order, and never without those before it.",
   NoWriteOvertakes: "No response shows a write that its client has sent after the request.",
-  NoWriteReturns: "After an answer on a newer connection, no write from an older one takes effect.",
   AcknowledgedIsCommitted: "The answer to a write names the txn of this very write.",
   OnlyCommittedIsSeen: "No answer or event shows a txn that is not committed.",
   Durability: "Every later history has what was committed.",
@@ -40,13 +41,7 @@ export const RULES = {
     "A server takes no request above largeRequestMaxBytes, and refuses none while all fit.",
   HandshakeFollowsModel:
     "A client gets the session, timeout and mode that its request and the settings decide.",
-  ExpiredOnlyIfClosed:
-    "A client is told that its session has expired only if the session has ended.",
-  ExpiryNotLate:
-    "Without faults, a silent session expires within its timeout, the margin and two ticks.",
   TimeoutIsKept: "A session lives for the timeout that a server has granted, whatever comes later.",
-  ConnectedMeansAlive:
-    "No answer lets the owner of an ephemeral node believe in a session that has expired.",
   RemovalNotLate: "Without faults, such a node is removed at the next check.",
   AnswerNotLate: "Without faults, every request is answered promptly.",
   EventNotLate: "Without faults, an event is sent as soon as its txn is applied.",

@@ -28,11 +28,18 @@ export interface Sockets {
   crash(host: string): void;
 }
 
+/**
+ * Wraps the function that accepts a connection at this address, so that a check sees the bytes.
+ * `order` numbers the connections in the order in which hosts began to open them.
+ */
+export type Tap = (address: string, order: number, accept: Accept) => Accept;
+
 export interface NetworkOptions
   extends Pick<Medium, "clock" | "random" | "torn" | "lingers" | "observed"> {
   /** One-way delay in ms. */
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
+  readonly tap?: Tap;
 }
 
 /** All hosts of a simulation. A host exists as soon as its name is used. */
@@ -46,8 +53,12 @@ export class SimNetwork implements Sockets {
   /** By `from>to`. */
   readonly #directions = new Map<string, Direction>();
 
+  readonly #tap: Tap;
+  #connectionCount = 0;
+
   constructor(options: NetworkOptions) {
     const { random, minDelayMs, maxDelayMs } = options;
+    this.#tap = options.tap ?? ((_address, _order, accept) => accept);
     this.#medium = {
       ...options,
       poweredOff: new Set(),
@@ -70,15 +81,14 @@ export class SimNetwork implements Sockets {
   connect(address: string, end: StreamEnd): Stream {
     const colon = address.lastIndexOf(":");
     const path = this.path(end.host, address.slice(0, colon), Number(address.slice(colon + 1)));
-    return new Connection(this.#medium, path, end, this.listenerOf(address)).near;
-  }
+    const order = ++this.#connectionCount;
 
-  /**
-   * Is called when a host begins to connect. The function that it returns looks up the listener
-   * when the handshake arrives.
-   */
-  protected listenerOf(address: string): () => Accept | undefined {
-    return () => this.#listeners.get(address)?.accept;
+    // The listener is looked up when the handshake arrives.
+    const listener = (): Accept | undefined => {
+      const accept = this.#listeners.get(address)?.accept;
+      return accept && this.#tap(address, order, accept);
+    };
+    return new Connection(this.#medium, path, end, listener).near;
   }
 
   /** Both ends of each connection to this port. */
