@@ -1,5 +1,5 @@
 /**
- * Interprets the log of an Apache ZooKeeper 3.8 or 3.9 server for `zoetrope explain`, and reports
+ * Interprets the log of an Apache ZooKeeper 3.8 to 3.10 server for `zoetrope explain`, and reports
  * what it finds to a `LogRecord`. It understands the formats of ZooKeeper's own log4j and logback
  * configurations, with or without `[myid:1]`, and that of the ZooKeeper in Kafka's distribution.
  */
@@ -22,29 +22,34 @@ const KAFKA_LINE =
 
 export const APACHE_LINE = new RegExp(`${OWN_LINE}|${KAFKA_LINE}`);
 
-/** Matches the messages that `ApacheLog` understands. Most say nothing about the ensemble. */
+/** The messages that `ApacheLog` reads. Most lines of a log say nothing about the ensemble. */
 export const APACHE_RELEVANT_MESSAGE = new RegExp(
   [
+    "Server environment:zookeeper.version=",
     "Starting quorum peer",
-    "Starting server",
     "Peer state changed",
-    "when following the leader",
-    "when observing the leader",
+    "LEADER ELECTION TOOK",
+    "when (?:following|observing) the leader",
     "Shutdown called",
     "Severe unrecoverable",
     "last processed zxid",
     "not the designated leader",
     "(?:Follower|Observer) sid: ",
     "exception (?:in LearnerHandler|causing shutdown)",
-    "GOODBYE",
-    "Cannot open channel",
-    "tickTime set to",
-    "syncLimit set to",
+    "\\* GOODBYE",
+    "Cannot open channel to",
+    "(?:tickTime|syncLimit) set to",
     "fsync-ing the write",
     "Expiring session",
-    "Too many connections",
+    "Too many connections from",
   ].join("|"),
 );
+
+/** The start of a standalone server. Other programs write these words too. */
+export const APACHE_STANDALONE_START = "Starting server";
+
+/** Other versions word their messages differently, or do not log their roles at all. */
+const KNOWN_VERSION = /^3\.(8|9|10)\./;
 
 /** The message with which a server begins to serve. Its group is the role. */
 const SERVING_STATE = /Peer state changed: (leading|following|observing) - broadcast/;
@@ -54,11 +59,15 @@ const TIMEOUT_EXCEPTION = "SocketTimeoutException";
 
 /** Refused connections are at first retried several times per second; one per second is kept. */
 const MIN_REFUSAL_INTERVAL_MS = 1000;
-const MAX_REFUSALS = 10_000;
 
 /** The reason for giving up a leader after this long a silence, as Zoetrope's own log words it. */
 export function silenceReason(ms: number): string {
   return `${SILENCE_REASON_PREFIX}${ms} ms`;
+}
+
+function checkVersion(version: string): void {
+  if (KNOWN_VERSION.test(version)) return;
+  throw new Error(`it is a log of Apache ZooKeeper ${version}, and only 3.8 to 3.10 are known`);
 }
 
 /**
@@ -82,6 +91,10 @@ export class ApacheLog {
    */
   #isSynchronized = true;
 
+  /** Whether the log shows that a role began or ended, and whether it shows the server's states. */
+  #showsElection = false;
+  #showsStates = false;
+
   #tickMs = 0;
   #syncLimit = 0;
 
@@ -103,6 +116,11 @@ export class ApacheLog {
     return this.#tickMs * this.#syncLimit;
   }
 
+  /** Whether the messages are missing from which the roles are read. */
+  get lacksStates(): boolean {
+    return this.#showsElection && !this.#showsStates;
+  }
+
   /** Reads the first line of a stack trace, which belongs to the previous message. */
   readExceptionLine(text: string): void {
     this.#onException?.(text);
@@ -115,13 +133,16 @@ export class ApacheLog {
     const record = this.#record;
     const numberIn = (pattern: RegExp): number => Number(pattern.exec(message)?.[1] ?? 0);
 
-    if (message.startsWith("Starting quorum peer") || message === "Starting server") {
+    if (message.startsWith("Server environment:")) {
+      checkVersion(/version=([\d.]*)/.exec(message)?.[1] ?? "");
+    } else if (message.includes("LEADER ELECTION TOOK")) {
+      this.#showsElection = true;
+    } else if (message.startsWith("Starting quorum peer") || message === APACHE_STANDALONE_START) {
       this.#learners.clear();
       record.starts(atMs, []);
     } else if (message.startsWith("Peer state changed")) {
       this.#stateChanged(atMs, message);
-    } else if (message.endsWith("ing the leader")) {
-      // "Exception when following the leader", or "… observing the leader".
+    } else if (/^Exception when \w+ the leader/.test(message)) {
       this.#leaderLost(atMs);
     } else if (message.startsWith("Shutdown called")) {
       this.#leadingEnds(atMs, message);
@@ -161,6 +182,7 @@ export class ApacheLog {
   }
 
   #stateChanged(atMs: number, message: string): void {
+    this.#showsStates = true;
     if (message.includes(" - synchronization")) this.#isSynchronized = true;
 
     const [, role] = SERVING_STATE.exec(message) ?? [];
@@ -179,6 +201,7 @@ export class ApacheLog {
   }
 
   #leaderLost(atMs: number): void {
+    this.#showsElection = true;
     this.#onException = (text) => {
       const reason = text.includes(TIMEOUT_EXCEPTION) ? silenceReason(this.silenceMs) : text;
       this.#roleEnds(atMs, { type: "LEADER_LOST", reason });
@@ -246,7 +269,6 @@ export class ApacheLog {
       const times = this.refusals.get(sid) ?? [];
       this.refusals.set(sid, times);
       if (atMs - (times.at(-1) ?? 0) >= MIN_REFUSAL_INTERVAL_MS) times.push(atMs);
-      if (times.length > MAX_REFUSALS) times.splice(0, MAX_REFUSALS / 2);
     };
   }
 }

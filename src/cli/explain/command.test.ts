@@ -36,7 +36,7 @@ const file = (name: string, text: string | Buffer): string => {
 test("missing traces are listed, and an incomplete last line is accepted", async () => {
   expect(await explainCommand([file("one", `${HEADER}[2,"step","peer","rec`)])).toBe(0);
   expect(out).toBe(
-    "None of these servers has been the leader.\n" +
+    "These files do not show who was the leader.\n" +
       "The traces or logs of servers 2, 3 are missing, so some causes may be unknown.\n",
   );
 });
@@ -242,6 +242,83 @@ test("prefixes that hide which server wrote a line are refused", async () => {
 
   expect(await explainCommand([file("ids", withIds)])).toBe(2);
   expect(error).toContain("from line to line");
+});
+
+const eachLine = (change: (line: string) => string) => (text: string) =>
+  text.trimEnd().split("\n").map(change).join("\n");
+const inFields = (line: string) =>
+  /^(\S+) (\S+),(\d+) .*? - (\w+) .*?@\d+\] - (.*)/.exec(line) ?? [];
+
+test.for([
+  ["CSV", eachLine((line) => `1,"${line}",zk`), ":1: it is in CSV"],
+  ["CSV with semicolons", eachLine((line) => `"zk";"${line}"`), ":1: it is in CSV"],
+  ["CSV with a column for each field", eachLine((line) => inFields(line).slice(1).join()), "CSV"],
+  ["JSON lines", eachLine((message) => JSON.stringify({ message })), ":1: it is in JSON"],
+  [
+    "a JSON array",
+    (text: string) => JSON.stringify(text.split("\n").map((line) => ({ line }))),
+    "JSON",
+  ],
+  [
+    "JSON with Zoetrope's keys",
+    eachLine((line) => {
+      const [, day, time, , level, message] = inFields(line);
+      return JSON.stringify({ time: `${day}T${time}Z`, level, message });
+    }),
+    ":1: it is in JSON",
+  ],
+  [
+    "Zoetrope's times",
+    (text: string) => text.replace(/^(\S+) (\S+),(\d+) \S+ - /gm, "$1T$2.$3Z "),
+    "an unknown layout",
+  ],
+  [
+    "another layout in its second half",
+    (text: string) => text.replace(/^2026-12-24 (12:43)/gm, "$1"),
+    "an unknown layout",
+  ],
+  ["reverse order", (text: string) => text.split("\n").reverse().join("\n"), "reverse order"],
+  [
+    "two servers without prefixes",
+    (text: string) => text + readFileSync(recorded("apache-outages-3"), "utf8"),
+    "mixes the logs of servers 2 and 3",
+  ],
+  ...["3.4.14", "3.7.2", "3.11.0", "4.0.0"].map(
+    (version) =>
+      [
+        `version ${version}`,
+        (text: string) =>
+          text.replace("tickTime set to 500", `Server environment:zookeeper.version=${version}-a1`),
+        `:2: it is a log of Apache ZooKeeper ${version},`,
+      ] as const,
+  ),
+  [
+    "the messages of 3.4",
+    (text: string) => text.replace(/.*Peer state changed.*\n/g, ""),
+    "3.5 or older",
+  ],
+  ["warnings only", (text: string) => text.replace(/.* - INFO .*\n/g, ""), "lacks the level INFO"],
+] as const)("a log with %s is refused by name", async ([, change, words]) => {
+  const changed = file("changed", change(readFileSync(recorded("apache-outages-2"), "utf8")));
+
+  expect(await explainCommand([recorded("apache-outages-1"), changed])).toBe(2);
+  expect(error).toContain(changed);
+  expect(error).toContain(words);
+  expect(out).toBe("");
+});
+
+test("logs that begin after the election do not show that the ensemble kept its leader", async () => {
+  const report = await explained("apache-3.9", (text) =>
+    text.replace(/^2026-12-24 13:10:4.*\n/gm, ""),
+  );
+  expect(report).not.toContain("kept its leader");
+});
+
+test("a trace replaces only the part of a log that is about the same process", async () => {
+  const logs = [1, 2, 3].map((id) => recorded(`zoetrope-outages-${id}`));
+
+  expect(await explainCommand([file("early", HEADER), ...logs])).toBe(0);
+  expect(out).toContain("Server 1 was paused");
 });
 
 test("a log that is given twice changes nothing", async () => {

@@ -11,7 +11,7 @@ import { stripVTControlCharacters } from "node:util";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incarnation, IncarnationReader } from "../../common/incidents/incarnations.ts";
-import { type Incident, incidentsOf } from "../../common/incidents/incidents.ts";
+import { type Incident, incidentsOf, lastRecordedMs } from "../../common/incidents/incidents.ts";
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
@@ -37,7 +37,7 @@ const command = commandLine(
 )
   .argument(
     "<files...>",
-    "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 and 3.9, or its trace, " +
+    "a server's log, of Zoetrope or of Apache ZooKeeper 3.8 to 3.10, or its trace, " +
       "written with zoetrope.traceFile=FILE in its zoo.cfg",
   )
   .option("--json", "print each incident as one line of JSON")
@@ -71,12 +71,10 @@ async function explain(
   }
 
   const logged = joinLogs(logs);
-  // If there are a trace and a log of the same server, the trace is used, because it contains more.
+  // If there are a trace and a log of the same process, the trace is used, because it contains more.
   const incarnations = [
     ...traced,
-    ...logged.incarnations.filter(
-      ({ server }) => !traced.some((incarnation) => incarnation.server === server),
-    ),
+    ...logged.incarnations.filter((log) => !traced.some((trace) => isSameProcess(trace, log))),
   ];
   if (incarnations.length === 0 && logged.notes.length === 0) {
     throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
@@ -88,6 +86,11 @@ async function explain(
   if (page !== undefined) await writePage(page, recordingOf(incarnations, incidents, notes));
   stdout.print(json ? jsonLines(incidents, notes) : reportText(incidents, notes, incarnations));
   return 0;
+}
+
+function isSameProcess(one: Incarnation, other: Incarnation): boolean {
+  const overlap = one.beganMs <= lastRecordedMs(other) && other.beganMs <= lastRecordedMs(one);
+  return one.server === other.server && overlap;
 }
 
 /** Writes a copy of the server's live page, with the recording embedded for the page to replay. */
@@ -142,7 +145,11 @@ function readTraceOrLog(file: string): IncarnationReader | LogReader {
 
     reader ??= TRACE_LINE.test(line) ? new IncarnationReader() : new LogReader();
     if (reader instanceof LogReader) {
-      reader.readLine(stripVTControlCharacters(line));
+      try {
+        reader.readLine(stripVTControlCharacters(line));
+      } catch (error) {
+        throw new FileFormatError(file, lineNumber, "", (error as Error).message);
+      }
     } else if (!PER_PACKET_LINE.test(line)) {
       try {
         reader.readLine(decodeTraceLine(line, file, lineNumber));
@@ -154,15 +161,7 @@ function readTraceOrLog(file: string): IncarnationReader | LogReader {
     }
   }
 
-  if (reader instanceof LogReader && !reader.isLog) {
-    throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
-  }
-  if (reader instanceof LogReader && reader.hasUnknownMember) {
-    throw new Error(
-      "it does not say which member of the ensemble has written it. Give its log since its start " +
-        "as one file, without prefixes that change from line to line",
-    );
-  }
+  if (reader instanceof LogReader) reader.finish();
   return reader ?? new LogReader();
 }
 
@@ -202,14 +201,16 @@ function reportText(
     // A standalone server has the id 0, and is not expected to lead.
     const isEnsemble = servers.some((server) => server !== 0);
 
-    if (hasAnyoneLed && missing.length === 0) {
+    const wasLeaderMissed = notes.some(({ kind }) => kind === "without leader");
+
+    if (hasAnyoneLed && missing.length === 0 && !wasLeaderMissed) {
       lines.push(
         lines.length === 0
           ? "Nothing happened: the ensemble kept its leader."
           : "The ensemble kept its leader.",
       );
     } else if (!hasAnyoneLed && isEnsemble) {
-      lines.push("None of these servers has been the leader.");
+      lines.push("These files do not show who was the leader.");
     }
   }
 

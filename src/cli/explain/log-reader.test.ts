@@ -120,7 +120,7 @@ test.for([
     for (const incident of incidents) {
       const sentence = sentenceOf(incident);
       if (incident.kind === "leads no longer") {
-        for (const { cause } of incident.faults) expect(cause).toBe("unknown");
+        expect(incident.faults).toEqual([]);
         continue;
       }
 
@@ -143,6 +143,90 @@ test("Apache ZooKeeper 3.9 writes logback's format, in which most lines do not n
     "No leader for 561 ms: server 3, the leader, was stopped, killed or crashed.",
   ]);
 });
+
+test("logs of Apache ZooKeeper 3.10 show each planted outage with its cause", () => {
+  const texts = [1, 2, 3].map((id) => recorded(`apache-3.10-${id}`));
+  expect(faults(read(...texts).incidents)).toEqual([
+    "no leader: 3 ended",
+    "learner away: 1 paused",
+    "no leader: 2 paused",
+    "no leader: 1 ended,2 ended",
+  ]);
+});
+
+const withoutStackTraces = (text: string): string => text.replace(/^(?!\d{4}-).*\n/gm, "");
+
+test("without stack traces, a silence is not taken for a broken connection", () => {
+  expect(told(...outages("apache").map(withoutStackTraces))).toEqual([
+    "No leader for more than 658 ms: server 3, the leader, was stopped, killed or crashed.",
+    "Server 1 was lost for an unknown reason and was away for 3.7 s.",
+    "No leader for more than 453 ms: the reason is unknown.",
+    "No leader for 8.3 s: servers 1 and 2 were stopped, killed or crashed.",
+    "No leader for more than 496 ms: server 3, the leader, was stopped, killed or crashed.",
+  ]);
+});
+
+/** A log without its stack traces, and each beginning and each end of it. */
+function* partsOf(text: string): Generator<string> {
+  yield withoutStackTraces(text);
+
+  const lines = text.split("\n");
+  for (let at = 0; at < lines.length; at++) {
+    yield lines.slice(0, at).join("\n");
+    yield lines.slice(at).join("\n");
+  }
+}
+
+test.for(["apache-outages", "apache-cut-off", "apache-3.10", "zoetrope-outages"])(
+  "no part of a log blames another server or names another cause than the whole: %s",
+  (set) => {
+    const texts = [1, 2, 3].map((id) => recorded(`${set}-${id}`));
+    const all = read(...texts).incidents;
+    const wrong = new Set<string>();
+
+    for (const [at, text] of texts.entries()) {
+      for (const part of partsOf(text)) {
+        for (const incident of read(...texts.with(at, part)).incidents) {
+          const truth = all
+            .filter(
+              ({ fromMs, toMs }) =>
+                fromMs - 3000 < incident.fromMs && incident.fromMs < toMs! + 3000,
+            )
+            .flatMap(({ faults }) => faults);
+
+          const isTrue = incident.faults.every(({ server, cause }) =>
+            truth.some(
+              (it) => it.server === server && [it.cause, "unknown", "log ends"].includes(cause),
+            ),
+          );
+          if (!isTrue)
+            wrong.add(
+              `log ${at + 1}, ${new Date(incident.fromMs).toISOString()}: ${sentenceOf(incident)}`,
+            );
+        }
+      }
+    }
+    expect([...wrong]).toEqual([]);
+  },
+);
+
+test.for([
+  ["compose", (id: number) => `zoo-${id}  | `],
+  ["journald", (id: number) => `Dec 24 12:00:00 zk${id}.example.org java[${id}]: `],
+] as const)(
+  "%s may put other servers' lines between a message and its stack trace",
+  ([, prefix]) => {
+    for (const set of ["apache-outages", "apache-cut-off", "apache-3.10"]) {
+      const texts = [1, 2, 3].map((id) => recorded(`${set}-${id}`));
+      const lines = texts.flatMap((text, at) =>
+        text.split("\n").map((line, number) => ({ number, text: prefix(at + 1) + line })),
+      );
+
+      const merged = lines.sort((a, b) => a.number - b.number).map(({ text }) => text);
+      expect(told(merged.join("\n")), set).toEqual(told(...texts));
+    }
+  },
+);
 
 const inDocker = (log: string): string =>
   JSON.stringify({ log: `${log}\n`, stream: "stdout", time: "2026" });

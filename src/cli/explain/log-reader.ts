@@ -7,6 +7,10 @@
  * may have text before it, such as a container's name; that text is called the line's *source*.
  * This file decides which server a line belongs to, and apache-log.ts and zoetrope-log.ts interpret
  * the line.
+ *
+ * There is one layout: a server's own lines, oldest first, with one source for each server. A file
+ * is refused if a message that matters stands in any other form, because a report from the rest
+ * could blame the wrong server.
  */
 
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
@@ -14,13 +18,29 @@ import type { RecordedStep } from "../../common/incidents/chart-history.ts";
 import type { Incarnation } from "../../common/incidents/incarnations.ts";
 import { type Incident, isChangeOfMaster } from "../../common/incidents/incidents.ts";
 import type { Note } from "../../common/incidents/notes.ts";
+import { shorten } from "../../common/untrusted-text.ts";
 import { textOfJsonLine } from "../../host/logging/logger.ts";
-import { APACHE_LINE, APACHE_RELEVANT_MESSAGE, ApacheLog, silenceReason } from "./apache-log.ts";
+import {
+  APACHE_LINE,
+  APACHE_RELEVANT_MESSAGE,
+  APACHE_STANDALONE_START,
+  ApacheLog,
+  silenceReason,
+} from "./apache-log.ts";
 import { type LogIncarnation, LogRecord, UNKNOWN_STATE } from "./log-record.ts";
-import { readZoetropeLine, ZOETROPE_LINE, zoetropeServer } from "./zoetrope-log.ts";
+import {
+  QUOTES_CLIENT,
+  readZoetropeLine,
+  ZOETROPE_LINE,
+  ZOETROPE_ROLE_MESSAGE,
+  zoetropeServer,
+} from "./zoetrope-log.ts";
 
-/** The first line of a stack trace. */
-const EXCEPTION = /Exception|Error|Throwable/;
+/** The class with which a stack trace begins. */
+const EXCEPTION = /\b(?:java|javax|org|io|sun)\.[\w.$]{0,200}(?:Exception|Error)\b/;
+
+/** A thread's times may go back by this much, as when a time service corrects the clock. */
+const MAX_CLOCK_STEP_MS = 1000;
 
 /** What `grep -n` and `cat -n` put before a line, perhaps after the name of its file. */
 const LINE_NUMBER = /^\d+([:\t-]|$)|(?<=[:-])\d+[:-](?=\s|\[|$)/;
@@ -53,81 +73,132 @@ export class LogReader {
   readonly apache = new Map<number, ApacheLog>();
 
   /** Whether a line of a known format was found. */
-  isLog = false;
+  #isLog = false;
 
   /** The server of each source, because most lines do not contain a server id. */
   readonly #sources = new Map<string, number>();
-  /**
-   * The Apache log that had the previous line. If a stack trace follows, it belongs to that log.
-   */
-  #previousLog: ApacheLog | null = null;
 
-  /** Whether a role has changed, and it is not known which member wrote that. */
-  get hasUnknownMember(): boolean {
-    const isAmbiguous = (key: number) =>
-      key < 0 && (this.apache.has(key) || this.#sources.size > 1);
-    return [...this.records].some(
-      ([key, { incarnations }]) =>
-        isAmbiguous(key) &&
-        incarnations.some(({ steps }) => steps.some(({ chart }) => chart === "peer")),
-    );
-  }
+  /** The Apache logs whose latest message may be followed by a stack trace, by source. */
+  readonly #awaitingTrace = new Map<string, ApacheLog>();
 
+  /** The latest time of each thread of each source. */
+  readonly #latestMs = new Map<string, number>();
+
+  /** @throws Error that says why the line is not understood */
   readLine(line: string): void {
     const text = asText(line.startsWith('{"log":') ? unwrapDockerLine(line) : line);
 
     // Logs are long, so irrelevant lines are skipped cheaply. Zoetrope's times end with "Z".
-    const mayMatter = APACHE_RELEVANT_MESSAGE.test(text) || text.includes("Z ");
-    if (this.isLog && this.#previousLog === null && !mayMatter) return;
+    const matters = APACHE_RELEVANT_MESSAGE.test(text) || ZOETROPE_ROLE_MESSAGE.test(text);
+    const mayMatter = matters || text.includes("Z ") || text.includes(APACHE_STANDALONE_START);
+    if (this.#isLog && this.#awaitingTrace.size === 0 && !mayMatter) return;
 
     // A message may quote a client's text that looks like a line of the other format, so the match
     // that begins first counts.
     const apache = APACHE_LINE.exec(text);
     const zoetrope = ZOETROPE_LINE.exec(text);
-    if (apache !== null && (zoetrope === null || apache.index < zoetrope.index)) {
-      this.#readApacheLine(apache);
-    } else if (zoetrope !== null) {
-      this.#readZoetropeLine(zoetrope);
-    } else if (EXCEPTION.test(text)) {
-      // Of the lines that continue a message, only the one that names the exception matters.
-      this.#previousLog?.readExceptionLine(text);
-      this.#previousLog = null;
+    const isApache = apache !== null && (zoetrope === null || apache.index < zoetrope.index);
+    const entry = isApache ? apache : zoetrope;
+
+    if (entry === null) {
+      if (matters) throw unknownLayout(text);
+      this.#readContinuation(text);
+      return;
+    }
+
+    // After a quotation mark, the line is a field of something else, whose end is not known.
+    if (text.lastIndexOf('"', entry.index) >= 0) throw unknownLayout(text);
+
+    this.#isLog = true;
+    if (isApache) this.#readApacheLine(entry);
+    else this.#readZoetropeLine(entry);
+  }
+
+  /** @throws Error that says why the file as a whole is not understood */
+  finish(): void {
+    if (!this.#isLog) {
+      throw new Error("it is neither a trace nor a log of Zoetrope or Apache ZooKeeper");
+    }
+
+    if (this.apache.values().some((log) => log.lacksStates)) {
+      throw new Error(
+        'it shows an election but no line "Peer state changed". It is a log of Apache ZooKeeper ' +
+          "3.5 or older, or it lacks the level INFO",
+      );
+    }
+
+    for (const [key, { incarnations }] of this.records) {
+      const isAmbiguous = key < 0 && (this.apache.has(key) || this.#sources.size > 1);
+      const hasRole = incarnations.some(({ steps }) => steps.some(({ chart }) => chart === "peer"));
+      if (!isAmbiguous || !hasRole) continue;
+
+      throw new Error(
+        "it does not say which member of the ensemble has written it. Give its log since its " +
+          "start as one file, without prefixes that change from line to line",
+      );
     }
   }
 
+  /** Of the lines that continue a message, only the one that names the exception matters. */
+  #readContinuation(text: string): void {
+    const exception = EXCEPTION.exec(text);
+    if (exception === null) return;
+
+    const source = sourceOf(exception);
+    this.#awaitingTrace.get(source)?.readExceptionLine(text);
+    this.#awaitingTrace.delete(source);
+  }
+
   #readApacheLine(line: RegExpExecArray): void {
-    this.isLog = true;
-    this.#previousLog = null;
     const { time = "", myid = "", thread = "", message = "" } = line.groups!;
+    const source = sourceOf(line);
+    this.#awaitingTrace.delete(source);
 
     // Depending on the log's format, the id is in a field, in the thread's name or in a message.
     const id =
       myid ||
       (/\[myid=(\d+)\]/.exec(thread) ?? /^Starting quorum peer, myid=(\d+)/.exec(message))?.[1];
-    const server = this.#serverOf(sourceOf(line), id ? Number(id) : null);
-    if (!APACHE_RELEVANT_MESSAGE.test(message)) return;
+    const server = this.#serverOf(source, id ? Number(id) : null);
+    if (!APACHE_RELEVANT_MESSAGE.test(message) && message !== APACHE_STANDALONE_START) return;
 
-    let log = this.apache.get(server);
-    if (log === undefined) {
-      log = new ApacheLog(this.#recordOf(server, "ended"));
-      this.apache.set(server, log);
-    }
+    const log = this.apache.getOrInsertComputed(
+      server,
+      () => new ApacheLog(this.#recordOf(server, "ended")),
+    );
 
     // Apache's times have no zone, and are read as UTC.
     const atMs = Date.parse(`${time.replace(" ", "T").replace(",", ".")}Z`);
+    this.#checkOrder(`${source} ${thread}`, atMs);
     log.readMessage(atMs, thread, message);
-    this.#previousLog = log;
+    this.#awaitingTrace.set(source, log);
   }
 
   #readZoetropeLine(line: RegExpExecArray): void {
-    this.isLog = true;
-    this.#previousLog = null;
     const [, time = "", message = ""] = line;
+
+    // Apache can be configured to begin its lines as Zoetrope does.
+    const isApache = message.includes("Peer state changed: ") && !QUOTES_CLIENT.test(message);
+    if (isApache) throw unknownLayout(line.input);
 
     const source = sourceOf(line);
     const id = START_COMMAND_PREFIX.exec(source)?.[1] ?? zoetropeServer(message);
     const server = this.#serverOf(source, id === null ? null : Number(id));
-    readZoetropeLine(this.#recordOf(server, "killed"), Date.parse(time), message);
+
+    const atMs = Date.parse(time);
+    this.#checkOrder(source, atMs);
+    readZoetropeLine(this.#recordOf(server, "killed"), atMs, message);
+  }
+
+  /** Only the lines of one thread are ordered: a pause can come between a time and its line. */
+  #checkOrder(thread: string, atMs: number): void {
+    const latestMs = Math.max(atMs, this.#latestMs.get(thread) ?? atMs);
+    this.#latestMs.set(thread, latestMs);
+    if (latestMs - atMs <= MAX_CLOCK_STEP_MS) return;
+
+    throw new Error(
+      "its time goes back, as in a log in reverse order. Give the oldest line first. If the " +
+        "server's clock was set back, give only the lines before or after that",
+    );
   }
 
   /** The key of the server that wrote a line. `id` is the server id in the line, if it has one. */
@@ -135,6 +206,13 @@ export class LogReader {
     const known = this.#sources.get(source);
     if (known !== undefined && (id === null || id === known)) return known;
 
+    // A standalone server has the id 0, and may become a member.
+    if (known !== undefined && known > 0 && id !== 0) {
+      throw new Error(
+        `it mixes the logs of servers ${known} and ${id} without a prefix that tells them apart. ` +
+          "Give one file for each server",
+      );
+    }
     if (this.#sources.size >= MAX_SOURCES) {
       throw new Error(
         `its lines begin with more than ${MAX_SOURCES} different prefixes. Remove what changes ` +
@@ -164,18 +242,27 @@ export class LogReader {
   }
 
   #recordOf(server: number, endWithoutShutdown: "killed" | "ended"): LogRecord {
-    const known = this.records.get(server);
-    if (known !== undefined) return known;
-
-    const record = new LogRecord(Math.max(server, 0), endWithoutShutdown);
-    this.records.set(server, record);
-    return record;
+    return this.records.getOrInsertComputed(
+      server,
+      () => new LogRecord(Math.max(server, 0), endWithoutShutdown),
+    );
   }
 }
 
 /** The text before a line, such as a container's name, without times and line numbers. */
 function sourceOf({ input, index }: RegExpExecArray): string {
-  return input.slice(0, index).replace(CHANGING, "").trim().replace(LINE_NUMBER, "").trim();
+  const prefix = input.slice(0, index).replace(CHANGING, "").trim();
+  return prefix.replace(LINE_NUMBER, "").trim().replace(/[:-]$/, "");
+}
+
+/** The refusal of a line, which names its layout as far as one line shows it. */
+function unknownLayout(line: string): Error {
+  let layout = "an unknown layout";
+  if (/(^|[,;\t])"|^([^,]*,){3}/.test(line)) layout = "CSV";
+  if (/"\s*:\s*["\d{[]/.test(line)) layout = "JSON";
+
+  const quote = shorten(line, 100);
+  return new Error(`it is in ${layout}. Give the lines as the server wrote them, not: ${quote}`);
 }
 
 /** Docker stores each line as JSON: `{"log":"…\n","stream":"stdout","time":"…"}`. */
@@ -183,7 +270,7 @@ function unwrapDockerLine(line: string): string {
   try {
     return (JSON.parse(line) as { log: string }).log.trimEnd();
   } catch {
-    return "";
+    return line;
   }
 }
 
@@ -196,8 +283,10 @@ function asText(line: string): string {
   const source = line.slice(0, start);
   if (ZOETROPE_LINE.test(source) || APACHE_LINE.test(source)) return line;
 
-  // An audit event is no message, and is skipped.
-  return source + (textOfJsonLine(line.slice(start)) ?? "");
+  // An audit event is no message. Other programs' JSON has no `data`, and stays as it is.
+  if (line.includes('"operation":"') && !line.includes('"message":')) return "";
+  const text = line.includes('"data":{') ? textOfJsonLine(line.slice(start)) : null;
+  return text === null ? line : source + text;
 }
 
 /**
@@ -217,7 +306,11 @@ export function joinLogs(readers: readonly LogReader[]): {
 
   // What one of Apache's logs lacks may be in the log of another server.
   const apacheLogs = readers.flatMap((reader) => [...reader.apache.values()]);
-  for (const log of apacheLogs) confirmEnds(incarnations, log.refusals);
+  for (const incarnation of incarnations) {
+    incarnation.refusedAtMs = apacheLogs.flatMap(
+      (log) => log.refusals.get(incarnation.server) ?? [],
+    );
+  }
   fillInSilence(incarnations, Math.max(0, ...apacheLogs.map(({ silenceMs }) => silenceMs)));
 
   const notes = records.flatMap((record) => record.notes);
@@ -286,24 +379,6 @@ function fillInSilence(incarnations: readonly LogIncarnation[], ms: number): voi
       if (step.event["reason"] === silenceReason(0)) {
         steps[at] = { ...step, event: { ...step.event, reason: silenceReason(ms) } };
       }
-    }
-  }
-}
-
-/**
- * If a server's log ends, its process may still have been running. It has certainly ended if
- * another server later found that nothing listened on its election port. `refusals` has those
- * times, by server id.
- */
-function confirmEnds(
-  incarnations: readonly LogIncarnation[],
-  refusals: ReadonlyMap<number, readonly number[]>,
-): void {
-  for (const [sid, times] of refusals) {
-    const last = incarnations.findLast(({ server }) => server === sid);
-    const lastMs = last?.steps.at(-1)?.atMs ?? last?.beganMs ?? 0;
-    if (last?.causeIfRecordEnds === "log ends" && times.some((atMs) => atMs > lastMs)) {
-      last.causeIfRecordEnds = "ended";
     }
   }
 }

@@ -18,11 +18,8 @@ import { type Note, NoteCollector } from "../../common/incidents/notes.ts";
 
 export type Role = "leading" | "following" | "observing";
 
-/**
- * At least this many of the latest steps and incarnations are kept, and at most twice as many, so
- * that a long log cannot exhaust the memory.
- */
-const MAX_KEPT = 20_000;
+/** The analysis compares steps with each other, so a file with more would take too long. */
+const MAX_STEPS = 40_000;
 
 /** The state before the first step of a log that begins while the process is running. */
 export const UNKNOWN_STATE = "";
@@ -36,6 +33,7 @@ const WITHOUT_ROLE = "looking.voting";
 /** An incarnation that is still being put together from logs. */
 export interface LogIncarnation extends Incarnation {
   voters: number[];
+  refusedAtMs?: readonly number[];
   causeIfRecordEnds: Incarnation["causeIfRecordEnds"];
   /** False if the log begins while the process is running, for example after a rotation. */
   readonly hasStart: boolean;
@@ -60,8 +58,8 @@ export class LogRecord {
    */
   #role: Role | null | undefined;
 
-  /** The number of steps and incarnations that are kept. */
-  #kept = 0;
+  /** The number of steps and incarnations. */
+  #count = 0;
 
   constructor(server: number, endWithoutShutdown: "killed" | "ended") {
     this.server = server;
@@ -193,7 +191,7 @@ export class LogRecord {
   ): void {
     const { steps } = this.#currentIncarnation(atMs);
     steps.push({ atMs, server: this.server, chart, from, to, event });
-    this.#countAndTrim();
+    this.#countStep();
   }
 
   /** If the log has shown no start yet, an incarnation begins with the first relevant line. */
@@ -212,24 +210,12 @@ export class LogRecord {
       hasStart,
     };
     this.#incarnations.push(incarnation);
-    this.#countAndTrim();
+    this.#countStep();
     return incarnation;
   }
 
-  /** Counts a new step or incarnation, and drops the older half if there are too many. */
-  #countAndTrim(): void {
-    this.#kept++;
-    if (this.#kept <= 2 * MAX_KEPT) return;
-
-    while (this.#kept > MAX_KEPT) {
-      const [oldest] = this.#incarnations;
-      if (oldest === undefined) return;
-
-      this.#kept -= oldest.steps.splice(0, this.#kept - MAX_KEPT).length;
-      if (oldest.steps.length === 0 && this.#incarnations.length > 1) {
-        this.#incarnations.shift();
-        this.#kept--;
-      }
-    }
+  #countStep(): void {
+    if (++this.#count <= MAX_STEPS) return;
+    throw new Error(`it has more than ${MAX_STEPS} events of one server. Give a shorter period`);
   }
 }

@@ -13,10 +13,14 @@ export const ZOETROPE_LINE =
 /** The messages that contain the id of the server that wrote them. */
 const NAMES_SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 
+/** Finds the messages about roles in a line of any layout. */
+export const ZOETROPE_ROLE_MESSAGE =
+  /Zoetrope \S+ starts|(leading|serving)\W+(data\W+)?server\W+\d|the leader is lost|stepped down as/;
+
 const STARTS = /^Zoetrope \S+ starts /;
 
 /** Messages with text that a client has chosen, which must not be taken for the server's words. */
-const QUOTES_CLIENT =
+export const QUOTES_CLIENT =
   /^audit |^session expired|its client expects the ensemble|^Client authentication failed/;
 
 /** The reasons for suspecting a leader, from the log's words back to those of the statechart. */

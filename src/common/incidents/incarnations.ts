@@ -79,6 +79,9 @@ export interface Incarnation {
    * trace then shows that the process was killed; a log proves less.
    */
   causeIfRecordEnds: Extract<Cause, "killed" | "ended" | "log ends">;
+
+  /** When other servers found that no process listened on this server's election port. */
+  readonly refusedAtMs?: readonly number[];
 }
 
 /** Reads the lines of one trace, which may contain several incarnations of one server. */

@@ -6,8 +6,8 @@
  * a server's role, and a leader has one more chart for each learner (follower or observer).
  *
  * A single record cannot tell a crash from a pause or a network partition. So a cause is derived by
- * comparing what the two ends of a broken connection have recorded. If they do not agree, the cause
- * is reported as unknown.
+ * comparing what the two ends of a broken connection have recorded. If they do not agree, or one
+ * of them does not say how the connection ended, the cause is unknown, and no server is blamed.
  */
 
 import type { LearnerHandlerStateName } from "../../../spec/ensemble/learner-handler.machine.ts";
@@ -38,10 +38,11 @@ export interface Incident {
 
   /**
    * True if the incident began at an unknown time before `fromMs`. That is so if followers gave up
-   * a silent leader, and their logs do not say how long they had waited.
+   * a leader, and their logs do not say whether or how long they had waited.
    */
   readonly beganEarlier?: boolean;
 
+  /** Empty if the records do not show whose fault the loss of a leader was. */
   readonly faults: readonly Fault[];
 
   /** The server that led when the incident began. */
@@ -178,12 +179,10 @@ class EnsembleRecords {
    * When the leader after this term was established; NEVER if there was none.
    *
    * Usually that is `nextTermMs`, the start of the next term in the records. But a leader whose
-   * record is missing may have come between. Its followers reveal it: they begin to follow although
-   * this term's leader has not recorded that they joined.
+   * record is missing or incomplete may have come between. Its followers reveal it: they begin to
+   * follow although this term's leader has not recorded that they joined.
    */
-  nextLeaderMs({ leader, incarnation, fromMs }: Term, nextTermMs: number): number {
-    if (incarnation.voters.every((id) => this.#hasRecordOf(id))) return nextTermMs;
-
+  nextLeaderMs({ leader, incarnation, fromMs, end }: Term, nextTermMs: number): number {
     let nextMs = nextTermMs;
     for (const { server, beganMs, steps } of this.#incarnations) {
       let leaderlessSinceMs = beganMs;
@@ -197,10 +196,14 @@ class EnsembleRecords {
         // A log may begin with this step. The server may then have joined the leader long before.
         if (step.atMs === leaderlessSinceMs) continue;
 
+        // A join that is missing from a log shows nothing if that log may be incomplete.
+        const isAfterRecord = end === null && lastRecordedMs(incarnation) < step.atMs;
+        if (isAfterRecord && endOf(incarnation, leaderlessSinceMs) === "log ends") continue;
+
         const hasJoinedThisLeader = incarnation.steps.some(
           (leaderStep) =>
-            leaderStep.atMs >= leaderlessSinceMs &&
-            leaderStep.atMs <= step.atMs &&
+            leaderStep.atMs >= leaderlessSinceMs - SAME_EVENT_MS &&
+            leaderStep.atMs <= Math.min(step.atMs + SAME_EVENT_MS, end?.atMs ?? NEVER) &&
             isJoinOf(leaderStep, server),
         );
         if (server === leader || !hasJoinedThisLeader) nextMs = step.atMs;
@@ -226,12 +229,19 @@ class EnsembleRecords {
       decisive === undefined ? lastRecordedMs(incarnation) : leaderLostAtMs(decisive),
     );
     const isSilenceUnmeasured =
-      decisive !== undefined && isSilence(decisive) && leaderLostAtMs(decisive) === decisive.atMs;
+      decisive !== undefined && !isBreak(decisive) && leaderLostAtMs(decisive) === decisive.atMs;
+
+    // Each end of a connection has lost the other. That alone does not show which one has failed.
+    const faults = this.#faultsOf(term, departures);
+    const isShown = faults.some(
+      ({ server, cause }) =>
+        cause !== "unknown" && (cause !== "log ends" || server === term.leader),
+    );
 
     return {
       fromMs,
       ...(isSilenceUnmeasured && { beganEarlier: true }),
-      faults: this.#faultsOf(term, departures),
+      faults: isShown ? faults : [],
     };
   }
 
@@ -243,10 +253,10 @@ class EnsembleRecords {
     const statedCause = causeStatedByLeader(term) ?? causeStatedByFollowers(departures);
     if (statedCause !== null) return [{ server: leader, cause: statedCause }];
 
-    // If the leader gave up before most followers had found it silent, they had the problem.
+    // If the leader gave up before most followers can have found it silent, they had the problem.
     if (end?.event.type === "QUORUM_LOST") {
       const earlierTimeouts = departures.filter(
-        (step) => step.atMs <= end.atMs + RESET_NOTICED_MS && isSilence(step),
+        (step) => step.atMs <= end.atMs + RESET_NOTICED_MS && !isBreak(step),
       );
       const followers = incarnation.voters.length - 1;
       if (earlierTimeouts.length < followers / 2) return this.#lostLearners(term, end);
@@ -310,7 +320,9 @@ class EnsembleRecords {
       for (const step of steps) {
         if (step.atMs <= term.fromMs || step.atMs >= untilMs || step.chart !== "peer") continue;
 
-        if (step.to === FOLLOWING) departures.delete(server);
+        // A server that follows from about `untilMs` on follows the next leader.
+        if (step.to === FOLLOWING && !areSimultaneous(step.atMs, untilMs))
+          departures.delete(server);
         if (step.from === FOLLOWING && step.event.type === "LEADER_LOST") {
           departures.set(server, step);
         }
@@ -348,12 +360,13 @@ class EnsembleRecords {
     if (reaction?.event.type === "STORAGE_FAILED") return diskCause(reaction);
 
     // The connection broke. If the learner never reacted to that, its process has ended.
-    if (!wasSilent) return reaction === undefined ? learner.causeIfRecordEnds : "unknown";
+    if (!wasSilent) return reaction === undefined ? endOf(learner, atMs) : "unknown";
 
     // The learner was silent. If it timed out at the same time, it was running, and the network is
-    // to blame. A paused process reacts only when it continues.
-    if (reaction === undefined) return "unknown";
-    return isSilence(reaction) && areSimultaneous(reaction.atMs, atMs) ? "cut off" : "paused";
+    // to blame. A paused process misses its leader only when it continues.
+    if (reaction?.event.type !== "LEADER_LOST") return "unknown";
+    if (isBreak(reaction) || !areSimultaneous(reaction.atMs, atMs)) return "paused";
+    return isSilence(reaction) ? "cut off" : "unknown";
   }
 }
 
@@ -403,7 +416,7 @@ function inferCauseOfLeader(
   // The followers' connections broke, as they do when a process ends. But a process that has
   // recorded anything later has not ended.
   if (!departures.some(isSilence)) {
-    return recordEndsThere ? incarnation.causeIfRecordEnds : "unknown";
+    return recordEndsThere ? endOf(incarnation, noticedMs) : "unknown";
   }
 
   // The followers received nothing. A leader that was running misses them at the same time: either
@@ -421,6 +434,15 @@ function inferCauseOfLeader(
   // A leader that reacted only later was not running in between.
   const reactedMs = Math.min(firstDisconnection.atMs, end?.atMs ?? NEVER);
   return reactedMs > noticedMs + RESET_NOTICED_MS ? "paused" : "unknown";
+}
+
+/**
+ * What happened to a process whose connections broke at `atMs`, and whose record has nothing later.
+ * A log may just be incomplete, unless the server's port was closed at that time.
+ */
+function endOf({ causeIfRecordEnds, refusedAtMs = [] }: Incarnation, atMs: number): Cause {
+  const wasPortClosed = refusedAtMs.some((refusedMs) => areSimultaneous(refusedMs, atMs));
+  return causeIfRecordEnds === "log ends" && wasPortClosed ? "ended" : causeIfRecordEnds;
 }
 
 /** The step in which a leader suspected itself for this reason at about this time, if any. */
@@ -482,6 +504,11 @@ export function isSilence({ event }: RecordedStep): boolean {
   return String(event["reason"] ?? "").startsWith(SILENCE_REASON_PREFIX);
 }
 
+/** Whether a learner states another reason than silence. A log without stack traces states none. */
+function isBreak(step: RecordedStep): boolean {
+  return Boolean(step.event["reason"]) && !isSilence(step);
+}
+
 /** When a follower lost its leader: if it gave up after a silence, when that silence began. */
 function leaderLostAtMs(departure: RecordedStep): number {
   if (!isSilence(departure)) return departure.atMs;
@@ -495,7 +522,7 @@ function diskCause({ event }: RecordedStep): Cause {
 }
 
 /** The time of the last sign of life of a process. */
-function lastRecordedMs({ steps, beganMs }: Incarnation): number {
+export function lastRecordedMs({ steps, beganMs }: Incarnation): number {
   return steps.at(-1)?.atMs ?? beganMs;
 }
 

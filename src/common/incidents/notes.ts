@@ -55,9 +55,6 @@ const SINGLE_EVENTS: readonly Note["kind"][] = ["leads", "starts", "stops", "app
 const MIN_EXPIRED_SESSIONS = 10;
 const SESSIONS_WITHIN_MS = 10_000;
 
-/** At least this many of a server's latest notes are kept, and at most twice as many. */
-const MAX_NOTES = 5000;
-
 /** What one log line says. `count` defaults to 1, and `value` to 0. */
 type Occurrence = Pick<Note, "kind" | "server" | "fromMs" | "after"> & {
   readonly count?: number;
@@ -119,7 +116,6 @@ export class NoteCollector {
     const note: Note = { ...occurrence, toMs: fromMs, count, value };
     this.#latest.set(kind, note);
     this.#notes.push(note);
-    if (this.#notes.length > 2 * MAX_NOTES) this.#notes.splice(0, MAX_NOTES);
   }
 }
 
