@@ -16,6 +16,10 @@ import { smallestOf } from "./smallest.ts";
  */
 const NARRATIVE_OPS = 6;
 
+const READ_OF_NIL =
+  "Knossos accepts a read of nil in any state, because it takes nil for an unknown result. " +
+  "Here :ok with nil means an empty register, so record a read without a result as :info or :fail.";
+
 export interface ForeignExplanation {
   /** The operations that suffice to show the violation. */
   readonly smallest: readonly ForeignOperation[];
@@ -52,13 +56,16 @@ export function explainForeign(
 
   const { values } = couldFind(smallest, culprit, model);
   const found = values.map((value) => quote(value)).join(" or ");
-  const why =
+  const proof =
     values.length > 0
       ? "In every order of the other operations that respects real " +
         `time, process ${wrong.process} finds ${found} here.`
       : `After these ${search.order().length} operations, in this order ` +
         "or any other that respects real time, a correct system cannot " +
         `produce ${describeRequest(wrong)} ${describeAnswer(wrong)}.`;
+
+  const isReadOfNil = model === "register" && isRead(wrong) && wrong.answer === null;
+  const why = isReadOfNil ? `${proof} ${READ_OF_NIL}` : proof;
 
   const kvRemark =
     model === "kv"
