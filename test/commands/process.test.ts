@@ -85,6 +85,25 @@ test("a purge once a month sets no timer that overflows, and the limit of open f
   expect(output()).not.toContain("TimeoutOverflowWarning");
 });
 
+test.each(["--import", "--require"])(
+  "a server writes while a module of %s blocks Node's 4 default threads",
+  async (flag) => {
+    // Opening a FIFO that has no writer keeps a thread, like a call on a volume that hangs.
+    const hang = 'for (let i = 0; i < 4; i++) require("fs").open("fifo", () => {});';
+    const module = `require("fs").stat(".", () => {}); process.on("SIGWINCH", () => { ${hang} console.log("hanging"); });`;
+    const { child, port, output } = await startServer(
+      `mkfifo fifo; echo '${module}' >first.cjs; NODE_OPTIONS="${flag} ./first.cjs" exec $SERVER`,
+    );
+    process.kill(child.pid!, "SIGWINCH");
+    await expect.poll(output).toContain("hanging");
+
+    const zk = connect(`127.0.0.1:${port}`);
+    onTestFinished(() => zk.close());
+    await zk.create("/written", "");
+    expect(await zk.exists("/written")).toBeTruthy();
+  },
+);
+
 test("a server ends although nobody reads its log", async () => {
   const { child } = await startServer(
     "mkfifo log; exec 3<>log; timeout 1 cat /dev/zero >log; exec $SERVER >log 2>&1",

@@ -97,7 +97,13 @@ class Ensemble {
       execArgv: memoryFlags(),
       stdio: ["ignore", "pipe", "pipe", "ipc"],
       // This process has built the checkout already, and it reads the servers' logs as text.
-      env: { ...process.env, ZOETROPE_SKIP_BUILD: "1", ZOETROPE_LOG_FORMAT: "text" },
+      // A server with an IPC channel cannot set the size of its pool reliably (bin/zoetrope).
+      env: {
+        UV_THREADPOOL_SIZE: "16",
+        ...process.env,
+        ZOETROPE_SKIP_BUILD: "1",
+        ZOETROPE_LOG_FORMAT: "text",
+      },
     });
 
     const member: RunningMember = { plan, child, running: true };
