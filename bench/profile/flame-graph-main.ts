@@ -2,6 +2,7 @@
 // @ts-expect-error The package has no types.
 import flamegraph from "d3-flame-graph";
 import { select } from "d3-selection";
+import { escapeControls } from "../../src/common/untrusted-text.ts";
 import type { FlameNode } from "../results.ts";
 
 interface Drawn {
@@ -9,7 +10,9 @@ interface Drawn {
 }
 
 const element = document.getElementById("flame-graph")!;
-const root: FlameNode = JSON.parse(document.getElementById("flames")!.textContent!);
+const root: FlameNode = JSON.parse(document.getElementById("flames")!.textContent!, (_, value) =>
+  typeof value === "string" ? escapeControls(value) : value,
+);
 
 /** Red for growth and blue for loss. A call whose time has doubled has the full colour. */
 function colourOf({ data: { value, delta } }: Drawn): string {

@@ -5,6 +5,7 @@
 // biome-ignore-all lint/security/noDangerouslySetInnerHtml: styles and scripts cannot be escaped.
 import type { ComponentChildren } from "preact";
 import { renderToString } from "preact-render-to-string";
+import { escapeLines } from "../../src/common/untrusted-text.ts";
 
 /** Everything that a page has apart from its body. */
 export interface DocumentParts {
@@ -19,7 +20,7 @@ export interface DocumentParts {
   readonly notices?: string;
 }
 
-/** A self-contained HTML file. */
+/** A self-contained HTML file. Control characters are shown as in the terminal. */
 export function htmlDocument(
   { title, style, script, notices }: DocumentParts,
   body?: ComponentChildren,
@@ -41,7 +42,7 @@ export function htmlDocument(
   );
 
   const comment = notices === undefined ? "" : `<!--\n${notices}\n-->\n`;
-  return `<!doctype html>\n${html}\n${comment}`;
+  return `<!doctype html>\n${escapeLines(html)}\n${comment}`;
 }
 
 /** The style sheet of reports. A page that adds `color-scheme: light dark` also has a dark look. */

@@ -4,6 +4,7 @@
  * page contains as gzipped JSON.
  */
 // biome-ignore-all lint/a11y: The page's buttons and tables offer the same without a pointer.
+import "../../src/web/escaped-text.ts";
 import { tickStep, ticks } from "d3-array";
 import { render } from "preact";
 import { useRef, useState } from "preact/hooks";

@@ -1,22 +1,23 @@
 /**
  * Makes text from clients or other servers safe to print. Without this, a znode's name could forge
- * a line of the log, or send commands to the operator's terminal.
+ * a line of the log, send commands to the operator's terminal, or reverse a sentence on a page.
  */
 
 /**
- * Characters that a terminal or a log viewer interprets instead of showing them: control
- * characters, line and paragraph separators, and those that change the writing direction.
+ * Characters that a terminal or a browser interprets instead of showing them: control characters,
+ * line and paragraph separators, and format characters, which are invisible or change the writing
+ * direction.
  */
-const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200e\u200f\u202a-\u202e\u2066-\u2069]/gu;
+const CONTROLS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
 
 /**
  * Replaces each control character by its escape sequence, such as `\u001b`, as in JSON. Use it for
  * all text that clients or other servers provide.
  */
 export function escapeControls(text: string): string {
-  return text.replace(
-    CONTROLS,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  // JSON writes a character above U+FFFF as two escapes.
+  return text.replace(CONTROLS, (character) =>
+    character.replace(/./gs, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
   );
 }
 

@@ -88,6 +88,10 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await page.keyboard.type("get /app");
       await page.keyboard.press("Enter");
       await page.getByText("red", { exact: true }).waitFor();
+      await zk.setData("/app", "red\u202e\u200b");
+      await page.keyboard.type("get /app");
+      await page.keyboard.press("Enter");
+      await page.getByText(String.raw`red\u202e\u200b`, { exact: true }).waitFor();
 
       await zk.close();
       server.stop();

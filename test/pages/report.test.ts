@@ -16,7 +16,8 @@ import { openRun } from "../../linearizability/history/run-folder.ts";
 import { writeReport } from "../../linearizability/report/index.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
-const PATH = "/</script><s><b>&lt;<!--";
+const PATH = "/</script><s><b>&lt;<!--\u202e";
+const SHOWN_PATH = String.raw`/</script><s><b>&lt;<!--\u202e`;
 const FAULT = "</title></svg><s>";
 
 /** Only a history of some length gets plots. */
@@ -64,8 +65,9 @@ describe.skipIf(executablePath === "")("the report of a violation (needs chromiu
 
   test("shows data as text everywhere, and loads nothing", async () => {
     for (const part of ["pre", ".small-diagram", "tr.culprit", "svg.lanes"]) {
-      expect(await page.locator(part).textContent(), part).toContain(PATH);
+      expect(await page.locator(part).textContent(), part).toContain(SHOWN_PATH);
     }
+    expect(await page.content()).not.toMatch(/\p{Cf}/u);
     expect(await page.locator("svg.plot").first().textContent()).toContain(FAULT);
     expect(await page.locator("s").count()).toBe(0);
     expect(requests).toEqual([page.url()]);

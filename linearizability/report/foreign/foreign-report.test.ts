@@ -57,6 +57,26 @@ async function report(text: string, kind: Foreign) {
   }
 }
 
+test("a read of nil after a write is a violation, and the report says why Knossos accepts it", async () => {
+  const kind = { model: "register", format: "jepsen" } as const;
+  const lost = await report(
+    "0 :invoke :write 3\n0 :ok :write 3\n1 :invoke :read nil\n1 :ok :read nil",
+    kind,
+  );
+
+  expect(lost.narrative.join("\n")).toContain("Knossos accepts a read of nil in any state");
+  expect(lost.page).toContain("Knossos accepts");
+  expect((await report(REGISTER, kind)).page).not.toContain("Knossos accepts");
+});
+
+test("the page shows a value's invisible characters as escapes", async () => {
+  const history = STORE.replaceAll("[b]", "[a\u202e\u200b\u{e0041}]");
+  const { page } = await report(history, { model: "kv", format: "edn" });
+
+  expect(page).toContain(String.raw`a\u202e\u200b\udb40\udc41`);
+  expect(page).not.toMatch(/\p{Cf}/u);
+});
+
 test("a stale read of a register is reported with the actual and the expected value", async () => {
   const kind = { model: "register", format: "jepsen" } as const;
   const { page, narrative, files, smallest, data } = await report(REGISTER, kind);

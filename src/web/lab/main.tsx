@@ -5,6 +5,7 @@
  * on every animation frame.
  */
 
+import "../escaped-text.ts";
 import { render } from "preact";
 import { useEffect, useMemo, useReducer, useRef, useState } from "preact/hooks";
 import { Lanes } from "../player/lanes.tsx";

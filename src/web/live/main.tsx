@@ -5,6 +5,7 @@
  * outage, the same script replays that instead.
  */
 
+import "../escaped-text.ts";
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";

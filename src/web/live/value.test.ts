@@ -53,6 +53,13 @@ test.each(["a\r\nb\n", "a\rb", "a\r\r\n"])("%j cannot be edited", async (text) =
   });
 });
 
+test("invisible characters are shown as escapes, which an edit must not store", async () => {
+  expect(await shownValue(Buffer.from("a\u202eb\n\ufeff"))).toMatchObject({
+    text: "a\\u202eb\n\\ufeff",
+    lineEnd: null,
+  });
+});
+
 test.each([
   ["lock", "lock"],
   ["caf\u00e9", "caf\u00e9"],

@@ -1,4 +1,5 @@
 /** Makes a znode's data readable for the live page: as text, unpacked gzip, or a hex dump. */
+import { escapeControls } from "../../common/untrusted-text.ts";
 
 /** The data as it is shown. */
 export interface ShownValue {
@@ -45,11 +46,18 @@ function plainValue(data: Uint8Array): ShownValue {
     const dump = hexDump(data.subarray(0, MAX_HEX_BYTES));
     return { kind: "bytes", text: dump, note: cutAt(MAX_HEX_BYTES), lineEnd: null };
   }
+
+  // A byte order mark at the start, tabs and line ends hide nothing.
+  const shown = text.replace(/(?!^\ufeff)[^\t\r\n]+/g, escapeControls);
   if (data.length > MAX_TEXT_BYTES) {
-    return { kind: "text", text, note: cutAt(MAX_TEXT_BYTES), lineEnd: null };
+    return { kind: "text", text: shown, note: cutAt(MAX_TEXT_BYTES), lineEnd: null };
   }
 
   const kind = isJson(text) ? "JSON" : "text";
+  if (shown !== text) {
+    return { kind, text: shown, note: "Invisible characters are shown as \\u….", lineEnd: null };
+  }
+
   const lineEnds = new Set(text.match(/\r\n?|\n/g));
   if (lineEnds.size > 1 || lineEnds.has("\r")) {
     return { kind, text, note: "An editor would change its line ends.", lineEnd: null };
