@@ -90,7 +90,9 @@ test.each(["--import", "--require"])(
   async (flag) => {
     // Opening a FIFO that has no writer keeps a thread, like a call on a volume that hangs.
     const hang = 'for (let i = 0; i < 4; i++) require("fs").open("fifo", () => {});';
-    const module = `require("fs").stat(".", () => {}); process.on("SIGWINCH", () => { ${hang} console.log("hanging"); });`;
+    const module =
+      'require("fs").stat(".", () => {});' +
+      `process.on("SIGWINCH", () => { ${hang} console.log("hanging"); });`;
     const { child, port, output } = await startServer(
       `mkfifo fifo; echo '${module}' >first.cjs; NODE_OPTIONS="${flag} ./first.cjs" exec $SERVER`,
     );

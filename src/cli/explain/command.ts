@@ -71,7 +71,7 @@ async function explain(
   }
 
   const logged = joinLogs(logs);
-  // If there are a trace and a log of the same process, the trace is used, because it contains more.
+  // Of a trace and a log of the same process, the trace is used, because it contains more.
   const incarnations = [
     ...traced,
     ...logged.incarnations.filter((log) => !traced.some((trace) => isSameProcess(trace, log))),

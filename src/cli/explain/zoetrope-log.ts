@@ -15,7 +15,7 @@ const NAMES_SERVER = /^(?:Zoetrope \S+ starts|serving|leading) server=(\d+)/;
 
 /** Finds the messages about roles in a line of any layout. */
 export const ZOETROPE_ROLE_MESSAGE =
-  /Zoetrope \S+ starts|(leading|serving)\W+(data\W+)?server\W+\d|the leader is lost|stepped down as/;
+  /Zoetrope \S+ starts|(leading|serving)\W+(data\W+)?server\W+\d|leader is lost|stepped down as/;
 
 const STARTS = /^Zoetrope \S+ starts /;
 
