@@ -4,10 +4,12 @@
  * page contains as gzipped JSON.
  */
 // biome-ignore-all lint/a11y: The page's buttons and tables offer the same without a pointer.
-import "../../src/web/escaped-text.ts";
+
 import { tickStep, ticks } from "d3-array";
 import { render } from "preact";
 import { useRef, useState } from "preact/hooks";
+import { escapeLines } from "../../src/common/untrusted-text.ts";
+import { escapeAllText } from "../../src/web/viewer/escaped-text.ts";
 import type { LanesData } from "./lanes.ts";
 
 // The layout, in units of the SVG's view box.
@@ -330,6 +332,8 @@ function sampleOf<T>(all: readonly T[], stays: (item: T) => boolean = () => fals
   const every = Math.ceil(all.length / MAX_DRAWN);
   return all.filter((item, at) => at % every === 0 || stays(item));
 }
+
+escapeAllText(escapeLines);
 
 if (container !== null) {
   const bytes = Uint8Array.fromBase64(container.dataset["lanes"]!);

@@ -5,13 +5,14 @@
  * on every animation frame.
  */
 
-import "../escaped-text.ts";
 import { render } from "preact";
 import { useEffect, useMemo, useReducer, useRef, useState } from "preact/hooks";
+import { escapeLines } from "../../common/untrusted-text.ts";
 import { Lanes } from "../player/lanes.tsx";
 import { ShellPanel } from "../player/shell.tsx";
 import { phasesOf, secondsText } from "../player/state-texts.ts";
 import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
+import { escapeAllText } from "../viewer/escaped-text.ts";
 import { allCables, LabEnsemble } from "./lab-ensemble.ts";
 import { Logs } from "./logs.tsx";
 import { linkOf, scenarioOf } from "./scenario-text.ts";
@@ -271,5 +272,7 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
 
 // For the browser's console and for tests.
 Object.assign(globalThis, { zoetrope: { LabEnsemble } });
+
+escapeAllText(escapeLines);
 
 void chartDataOfPage().then((chartData) => render(<Lab chartData={chartData} />, document.body));

@@ -5,13 +5,14 @@
  * outage, the same script replays that instead.
  */
 
-import "../escaped-text.ts";
 import { render } from "preact";
 import { useReducer, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
+import { escapeLines } from "../../common/untrusted-text.ts";
 import { LastTransitions, PEER_CHART_NOW, ServerChart } from "../player/server-history.tsx";
 import { meaningOf } from "../player/state-texts.ts";
 import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
+import { escapeAllText } from "../viewer/escaped-text.ts";
 import { Clients } from "./clients.tsx";
 import { headlineOf } from "./headline.ts";
 import { LoadPlot } from "./load-plot.tsx";
@@ -173,6 +174,8 @@ function Card({ chartData, source, selected, select }: CardProps) {
     </button>
   );
 }
+
+escapeAllText(escapeLines);
 
 const recording = document.getElementById("recording")?.textContent;
 void chartDataOfPage().then((chartData) =>
