@@ -37,7 +37,7 @@ import {
 } from "../../server/persistence/file-names.ts";
 import { IDENTITY_FILE, SECRET_FILE } from "../../server/persistence/identity-file.ts";
 import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
-import { LogReplay, leapsOver } from "../../server/persistence/log/log-replay.ts";
+import { leapsOver } from "../../server/persistence/log/log-replay.ts";
 import {
   inspectSnapshot,
   loadSnapshot,
@@ -49,7 +49,7 @@ import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
 import { runJob } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
-import { verdictWhileRunning } from "./trial-recovery.ts";
+import { type Trial, type Verdict, verdictWhileRunning } from "./trial-recovery.ts";
 
 /**
  * A record of a log. `entry` has the same bytes as in a PROPOSAL and is a view into a larger chunk.
@@ -285,108 +285,60 @@ export class DataDirectory {
   }
 
   /**
-   * The tree with which a server would start on these snapshots and logs.
+   * The tree with which a server would start on these snapshots and logs, after it has discarded
+   * the txns after `limit`.
    *
-   * @throws Refusal if a server would not start
+   * @throws Refusal if a server would not start, or if there is no txn `limit`
    */
-  async #newestTree(): Promise<TreeAt> {
-    // The history is of use without the epochs and the secret of the server that has written it.
-    const { failure, reach, snapshot, database, warnings } = await verdictWhileRunning(
-      { disk: this.disk, pause: this.pause, without: SECRET_FILE },
-      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false },
-    );
-    if (snapshot === null) {
-      const reasons = [...warnings, failure ?? { message: "There is no snapshot." }];
-      throw new Refusal(this.#withPaths(reasons.map(({ message }) => message).join(" ")));
-    }
-    if (failure !== null) {
-      throw new Refusal(
-        `${this.#withPaths(failure.message)} ` +
-          `To do without the later transactions, add --at ${formatZxid(reach)}.`,
-      );
-    }
-
-    return { database, zxid: reach, snapshot, mayLackEphemerals: false, remarks: warnings };
-  }
-
-  /**
-   * The tree right after the txn `limit`, or the newest one if that is null.
-   *
-   * @param options.acceptsLaterParts whether the tree may show parts of later txns
-   * @throws Refusal if it cannot be determined from the snapshots and logs
-   */
-  async treeAt(limit: Zxid | null, { acceptsLaterParts = false } = {}): Promise<TreeAt> {
-    if (limit === null) return this.#newestTree();
-
-    const last = await this.lastZxid();
-    if (limit > last) {
-      throw new Refusal(
-        `The tree at ${formatZxid(limit)} cannot be rebuilt, because these files end ` +
-          `earlier, at ${formatZxid(last)}.`,
-      );
-    }
-
-    // Try the snapshots from the newest to the oldest, since the newest needs the shortest replay.
+  async treeAt(limit: Zxid | null): Promise<TreeAt> {
+    const tooLate = new Set<string>();
     const remarks: LogMessage[] = [];
-    const snapshots = await this.snapshots();
-    const earlier = snapshots.filter((file) => file.zxid <= limit);
-    for (const file of earlier) {
-      const ignore = (reason: string) =>
-        remarks.push({ level: "warn", message: `${file.name} is ignored: ${reason}.` });
 
-      const database = new Database({ extendedTypes: true });
-      const verdict = await this.#loadSnapshot(file, database);
-      if (verdict.type !== "whole") {
-        ignore(verdict.reason);
-        continue;
+    for (;;) {
+      const verdict = await this.recover({ limit, emptied: tooLate });
+      const { failure, reach, snapshot, database } = verdict;
+      const warnings = [...remarks, ...verdict.warnings.filter((it) => !isAbout(it, tooLate))];
+
+      if (snapshot === null) {
+        const reasons = [...warnings, failure ?? { message: "There is no snapshot." }];
+        throw new Refusal(this.#withPaths(reasons.map(({ message }) => message).join(" ")));
+      }
+      if (failure !== null) {
+        const reasons = [...remarks, failure].map(({ message }) => message);
+        if (limit === null) {
+          reasons.push(`To do without the later transactions, add --at ${formatZxid(reach)}.`);
+        }
+        throw new Refusal(this.#withPaths(reasons.join(" ")));
       }
 
-      // A snapshot is written while txns are applied. If it contains txns after the limit, it is of
-      // no use, because they cannot be undone.
-      const showsUpTo = verdict.digest?.zxid ?? newestChange(database.tree);
-      if (showsUpTo > limit && !acceptsLaterParts) {
-        ignore(`it already contains later transactions, up to ${formatZxid(showsUpTo)}`);
-        continue;
-      }
-
-      database.loadedAt(file.zxid);
-      const unusable = earlier.filter((other) => other.zxid > file.zxid);
-      const replayRemarks: LogMessage[] = [];
-      await this.#replay(database, verdict, limit, unusable, (logMessage) =>
-        replayRemarks.push(logMessage),
-      );
-      if (database.lastProcessedZxid < limit) {
-        const before = formatZxid(database.lastProcessedZxid);
+      const tree = { database, zxid: reach, snapshot, mayLackEphemerals: false, remarks: warnings };
+      if (limit === null) return tree;
+      if (reach < limit) {
         throw new Refusal(
-          `There is no transaction ${formatZxid(limit)} here; the last one before it is ${before}.`,
+          `There is no transaction ${formatZxid(limit)} here; ` +
+            `the last one before it is ${formatZxid(reach)}.`,
         );
       }
 
-      // Without a digest, `showsUpTo` was only the newest zxid in a node, and some txns leave none.
-      const laterTxn =
-        verdict.digest === null ? await this.#laterTxnIn(database.tree, limit) : null;
-      if (laterTxn !== null) {
-        ignore(`it already contains the later transaction ${formatZxid(laterTxn)}`);
-        continue;
+      // A snapshot is written while txns are applied. Recovery passes over one whose digest shows
+      // later txns. Without a digest, only the nodes and the log can show them.
+      const laterTxn = database.exact ? null : await this.#laterTxnIn(database.tree, limit);
+      if (laterTxn === null) {
+        warnings.push(...(await this.#warnIfMaybeUncommitted(limit)));
+        return { ...tree, mayLackEphemerals: !database.exact && limit < (await this.lastZxid()) };
       }
 
-      remarks.push(...replayRemarks, ...(await this.#warnIfMaybeUncommitted(limit)));
-      const mayLackEphemerals = verdict.digest === null && limit < last;
-      return {
-        database,
-        zxid: database.lastProcessedZxid,
-        snapshot: file.name,
-        mayLackEphemerals,
-        remarks,
-      };
+      tooLate.add(snapshot);
+      const message = `${snapshot} is ignored: it already contains ${formatZxid(laterTxn)}.`;
+      remarks.push({ level: "warn", message });
     }
+  }
 
-    const oldest = snapshots.at(-1);
-    const available = oldest === undefined ? "there is none" : `the oldest is ${oldest.name}`;
-    const reasons = remarks.map(({ message }) => ` ${message}`).join("");
-    throw new Refusal(
-      `The tree at ${formatZxid(limit)} requires a complete earlier snapshot, ` +
-        `and ${available}.${reasons}`,
+  /** Recovers the history alone, without the epochs and the secret of the server that wrote it. */
+  recover(options: Pick<Trial, "limit" | "emptied"> = {}): Promise<Verdict> {
+    return verdictWhileRunning(
+      { disk: this.disk, pause: this.pause, without: SECRET_FILE, ...options },
+      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false },
     );
   }
 
@@ -455,6 +407,9 @@ export class DataDirectory {
    * them.
    */
   async #laterTxnIn(tree: DataTree, limit: Zxid): Promise<Zxid | null> {
+    const newest = newestChange(tree);
+    if (newest > limit) return newest;
+
     // A node that is created after the limit is rightly missing from the tree. Such nodes are
     // remembered only while they exist, and by a hash, because their paths can fill the heap.
     const createdLater = new Set<string>();
@@ -544,25 +499,11 @@ export class DataDirectory {
     const verdict = await runJob(inspectSnapshot(this.disk, file));
     return verdict.type === "whole" ? runJob(loadSnapshot(this.disk, file, database)) : verdict;
   }
+}
 
-  /**
-   * Applies the logged txns up to `limit`. `unusable` are the newer snapshots that were ignored.
-   */
-  async #replay(
-    database: Database,
-    { digest }: Extract<SnapshotVerdict, { type: "whole" }>,
-    limit: Zxid,
-    unusable: readonly SnapshotFile[],
-    logger: (logMessage: LogMessage) => void,
-  ): Promise<void> {
-    const logs = await this.logs();
-    if (logsFrom(logs, limit).length === 0) return;
-
-    // A torn end of the log is left unchanged, since this directory may belong to a server.
-    const options = { disk: this.disk, database, logs, limit, unusable, digest, logger };
-    const mark = (await this.commitMark()).mustReach;
-    await runJob(new LogReplay({ ...options, mark, committed: null, replayed: () => {} }).run());
-  }
+/** Whether recovery has logged this message about one of these snapshots. */
+function isAbout({ data }: LogMessage, snapshots: ReadonlySet<string>): boolean {
+  return snapshots.has(String(data?.["file"]).replace("snap/", ""));
 }
 
 /** The nodes that a txn deletes, or whose ACL it sets. */

@@ -134,7 +134,7 @@ async function treeOf(copy: Copy): Promise<{ database: Database; isExact: boolea
   } catch (error) {
     if (!(error instanceof Refusal) || failure?.code !== SNAPSHOT_AHEAD_OF_LOG) throw error;
 
-    const { database } = await directory.treeAt(lastZxid, { acceptsLaterParts: true });
+    const { database } = await directory.recover();
     return { database, isExact: false };
   }
 }

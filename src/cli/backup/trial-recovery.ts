@@ -1,6 +1,6 @@
 /**
  * Runs a server's own recovery on a data directory, without changing any file. The commands take
- * their verdict and their newest tree from it, so they and the server cannot disagree.
+ * their verdict and their trees from it, so they and the server cannot disagree.
  */
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
@@ -16,12 +16,16 @@ import type {
 } from "../../server/persistence/storage-facts.ts";
 import { Database } from "../../server/tree/database.ts";
 
-interface Trial {
+export interface Trial {
   readonly disk: DiskClient;
   /** Waits until a running server has completed its current write. */
   readonly pause: () => Promise<void>;
   /** A file that the recovery does not get to see. */
   readonly without?: string;
+  /** Snapshots that the recovery finds empty, so that it needs an older one and all txns since. */
+  readonly emptied?: ReadonlySet<string>;
+  /** The last txn to recover, as in a leader's TRUNC; by default, the last one of the log. */
+  readonly limit?: Zxid | null;
 }
 
 /** The result of a trial recovery. */
@@ -40,7 +44,8 @@ export interface Verdict {
   readonly ensembleId: string | null;
 }
 
-export async function verdictOn({ disk, without }: Trial, config: StorageConfig): Promise<Verdict> {
+export async function verdictOn(trial: Trial, config: StorageConfig): Promise<Verdict> {
+  const { disk, without, emptied, limit = null } = trial;
   const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
   const warnings: LogMessage[] = [];
   let lastRead: string | null = null;
@@ -59,9 +64,12 @@ export async function verdictOn({ disk, without }: Trial, config: StorageConfig)
         );
 
       if (effect.type === "disk.list") {
-        disk.list(effect.area, (failure, files) =>
-          answer(failure, { files: files.filter(({ name }) => name !== without) }),
-        );
+        disk.list(effect.area, (failure, all) => {
+          const files = all
+            .filter(({ name }) => name !== without)
+            .map((file) => (emptied?.has(file.name) ? { ...file, size: 0 } : file));
+          answer(failure, { files });
+        });
       } else if (effect.type === "disk.read") {
         lastRead = effect.file;
         disk.read(
@@ -90,7 +98,10 @@ export async function verdictOn({ disk, without }: Trial, config: StorageConfig)
       },
       fact: resolve,
     });
-    storage.recover();
+
+    // Like an observer, a command has acknowledged nothing, so its history may end before the limit.
+    if (limit === null) storage.recover();
+    else storage.truncate(limit, { observes: true });
   });
 
   const failure = fact.type === "STORAGE_FAILED" ? fact : null;

@@ -497,7 +497,7 @@ export class Recovery {
     const { mark, logger } = this.#options;
     if (this.#mustReach !== NO_ZXID || mark.zxid <= lastZxid) return [];
 
-    if (lastZxid > 0) {
+    if (lastZxid > 0 && this.#truncateTo === null) {
       const message =
         `These files are a copy that ends at ${formatZxid(lastZxid)}. The original continued to ` +
         `at least ${formatZxid(mark.zxid)}, so later writes are missing here, as in any backup.`;
