@@ -12,6 +12,7 @@ import { follows, formatZxid, NO_ZXID, type Zxid } from "../../../spec/vocabular
 import type { Logger } from "../../common/io/environment.ts";
 import { JuteWriter } from "../../common/protocol/jute/jute-writer.ts";
 import { TXN_HEADER_BYTES } from "../../common/protocol/txn.ts";
+import { markCopy } from "../../server/persistence/commit-mark.ts";
 import {
   type LogFile,
   logName,
@@ -28,7 +29,7 @@ import {
 } from "../../server/persistence/log/log-format.ts";
 import { leapsOver } from "../../server/persistence/log/log-replay.ts";
 import type { DataDirectory, LoggedEntry } from "./data-directory.ts";
-import { completion, read, write } from "./disk-calls.ts";
+import { completion, read, runJob, write } from "./disk-calls.ts";
 import { Refusal } from "./refusal.ts";
 import { setAsideAfter } from "./set-aside.ts";
 import { copySnapshot } from "./snapshot-copy.ts";
@@ -132,6 +133,7 @@ export class Backup {
 
       const txns = await this.#copyTxns(logs, snapshots);
       const newSnapshots = await this.#copyNewSnapshots(snapshots);
+      await this.#raiseMark();
       return { txns, snapshots: newSnapshots, lastZxid: this.#lastCopied };
     } catch (error) {
       // It is unknown how much was written, so the next pass compares the files again.
@@ -155,6 +157,7 @@ export class Backup {
     const endsWithSnapshot = snapshots[0]?.zxid === sourceEnd && sourceEnd > result.lastZxid;
     if (isLast && endsWithSnapshot && result.lastZxid !== NO_ZXID) {
       await this.#bridgeGap({ zxid: sourceEnd, previous: sourceEnd }, snapshots);
+      await this.#raiseMark();
     }
 
     const logs = logsFrom(await this.#source.logs(), unchecked);
@@ -165,7 +168,17 @@ export class Backup {
         this.#lastChecked === NO_ZXID ? "is empty" : `ends at ${formatZxid(this.#lastChecked)}`;
       problems.push(`The copy ${end}, but the source once reached ${formatZxid(sourceEnd)}.`);
     }
+
+    const problem = await this.#target.replayProblem();
+    if (problem !== null) problems.push(problem);
     return { ...result, lastZxid: this.#lastCopied, problems };
+  }
+
+  /** With its commit mark, a recovery of the copy notices if the newest files are lost later. */
+  async #raiseMark(): Promise<void> {
+    if (this.#lastCopied > (await this.#target.commitMark()).zxid) {
+      await runJob(markCopy(this.#target.disk, this.#lastCopied));
+    }
   }
 
   /** Whether the last copied record is still there. The server may have cut or removed its log. */
@@ -301,6 +314,7 @@ export class Backup {
    * then died. But the ensemble may also have lost data, so they are kept in a separate directory.
    */
   async #setAsideAfter(zxid: Zxid, snapshots: readonly SnapshotFile[]): Promise<void> {
+    await runJob(markCopy(this.#target.disk, zxid));
     const files = await setAsideAfter(this.#target, zxid, this.#aside(zxid));
     this.#logger({
       level: "warn",

@@ -1,8 +1,8 @@
 /**
  * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache
  * ZooKeeper, or a backup. A running server may append to its newest log at the same time, so the
- * methods that read records stop at the first invalid one. `corruptionIn` tells whether they have
- * missed anything.
+ * methods that read records stop at the first invalid one. `corruptionIn` and `replayProblem` tell
+ * whether they have missed anything.
  *
  * The commands for backups and damaged directories use it to list the files, to read the logged
  * txns, and to rebuild the tree as it was after any txn.
@@ -335,11 +335,20 @@ export class DataDirectory {
   }
 
   /** Recovers the history alone, without the epochs and the secret of the server that wrote it. */
-  recover(options: Pick<Trial, "limit" | "emptied"> = {}): Promise<Verdict> {
+  recover(
+    options: Pick<Trial, "limit" | "emptied"> = {},
+    { withoutTree = false } = {},
+  ): Promise<Verdict> {
     return verdictWhileRunning(
       { disk: this.disk, pause: this.pause, without: SECRET_FILE, ...options },
-      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false },
+      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false, withoutTree },
     );
+  }
+
+  /** Why a server would not replay the logs after the newest snapshot; null if it would. */
+  async replayProblem(): Promise<string | null> {
+    const { failure, snapshot } = await this.recover({}, { withoutTree: true });
+    return failure === null || snapshot === null ? null : this.#withPaths(failure.message);
   }
 
   /**

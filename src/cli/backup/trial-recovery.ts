@@ -7,6 +7,8 @@ import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import type { Txn } from "../../common/protocol/txn.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import { Storage } from "../../server/persistence/storage.ts";
 import type {
@@ -14,7 +16,7 @@ import type {
   StorageFact,
   StorageFailure,
 } from "../../server/persistence/storage-facts.ts";
-import { Database } from "../../server/tree/database.ts";
+import { type ApplyResult, Database } from "../../server/tree/database.ts";
 
 export interface Trial {
   readonly disk: DiskClient;
@@ -44,9 +46,18 @@ export interface Verdict {
   readonly ensembleId: string | null;
 }
 
+/** Follows a history without keeping its nodes, for which the machine may have no memory left. */
+class DatabaseWithoutTree extends Database {
+  override apply(txn: Txn): ApplyResult {
+    return super.apply({ ...txn, body: { type: OpCode.error, err: 0 }, digest: null });
+  }
+}
+
 export async function verdictOn(trial: Trial, config: StorageConfig): Promise<Verdict> {
   const { disk, without, emptied, limit = null } = trial;
-  const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
+  const database = config.withoutTree
+    ? new DatabaseWithoutTree({ extendedTypes: true, digest: false })
+    : new Database({ extendedTypes: true, digest: config.digestEnabled });
   const warnings: LogMessage[] = [];
   let lastRead: string | null = null;
   let snapshot: string | null = null;

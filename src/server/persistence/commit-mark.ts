@@ -72,6 +72,14 @@ function encode(zxid: Zxid, wallMs: number, state: "running" | "stopped"): Buffe
   return Buffer.from(`${twice(zxid)}\n${twice(Math.ceil(wallMs))} ${state}\n`);
 }
 
+/**
+ * Marks the end of the files that `zoetrope backup` has made durable. The mark is that of a stopped
+ * server and older than any file, so it vouches for them wherever they are copied.
+ */
+export function* markCopy(disk: DiskClient, zxid: Zxid): Job {
+  yield* write(disk, "log", COMMIT_MARK_FILE, 0, [encode(zxid, 0, "stopped")], { sync: true });
+}
+
 export function isCommitMark({ name }: StoredFile): boolean {
   return name === COMMIT_MARK_FILE;
 }

@@ -383,8 +383,9 @@ export class Recovery {
   }
 
   *#loadSnapshot(file: SnapshotFile): Job<RecoveryEvent> {
-    const { database, disk } = this.#options;
-    const verdict = yield* loadSnapshot(disk, file, database);
+    const { config, database, disk } = this.#options;
+    const load = config.withoutTree ? inspectSnapshot : loadSnapshot;
+    const verdict = yield* load(disk, file, database);
     if (verdict.type === "unusable") return this.#skipSnapshot(file, verdict.reason);
 
     // A snapshot is fuzzy: it may contain parts of the txns that were applied while it was written,

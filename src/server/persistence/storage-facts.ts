@@ -179,6 +179,9 @@ export interface StorageConfig {
 
   /** Half ticks between two readings of all files by the scrubber (`zoetrope.scrubInterval`). */
   readonly stepsBetweenScrubs: number;
+
+  /** For commands that only check files: recovery loads no nodes from a snapshot. */
+  readonly withoutTree?: boolean;
 }
 
 export const DEFAULT_SNAP_COUNT = 100_000;

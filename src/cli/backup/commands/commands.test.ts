@@ -6,6 +6,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -272,6 +273,37 @@ test.for([
   }
 
   expect(await run("restore", "@server", "--to", "@new", "--at", "0xf")).toContain("exit code 0");
+});
+
+test.for([
+  ["is deleted", (log: string) => rmSync(log)],
+  ["has another name", (log: string) => renameSync(log, join(log, "../notes"))],
+  ["is cut short", (log: string) => truncateSync(log, 500)],
+] as const)("no command accepts a backup whose newest log %s", async ([, change]) => {
+  await run("backup", "--once", "@server", "@copy");
+  cpSync(join(directory, "copy"), join(directory, "moved"), { recursive: true });
+  change(join(directory, "moved/version-2/log.10"));
+
+  for (const [command, ...args] of [
+    ["restore", "--to", "@new"],
+    ["backup", "@second", "--once"],
+    ["compare", "@server"],
+    ["inspect", "--txns"],
+  ] as const) {
+    const text = await run(command, "@moved", ...args);
+    expect(text).toContain("0x18");
+    expect(text).not.toContain("exit code 0");
+  }
+  expect(await run("restore", "@moved", "--to", "@new", "--at", "0xf")).toContain("exit code 0");
+
+  // Earlier versions wrote no mark.
+  rmSync(join(directory, "moved/version-2/lastCommitted"));
+  expect(await run("restore", "@moved", "--to", "@old")).toContain("exit code 0");
+});
+
+test("a listing fails if a log that a server needs is missing", async () => {
+  for (const name of ["snapshot.f", "log.1"]) rmSync(join(directory, "server/version-2", name));
+  expect(await run("inspect", "@server", "--txns")).toMatch(/are missing .*\nexit code 1$/);
 });
 
 test("a backup fails if it cannot copy anything", async () => {

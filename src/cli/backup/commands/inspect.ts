@@ -43,7 +43,7 @@ export const inspectCommandLine = commandLine(
 /** Makes the line for one result, either from its data for programs or from its text. */
 type Format = (row: Readonly<Record<string, unknown>>, text: string) => string;
 
-/** Returns the exit code: 1 if a file is corrupt, or if no txn wrote the node of `--node`. */
+/** Returns the exit code: 1 if a file is corrupt or missing, or no txn wrote the `--node`. */
 export async function inspect(
   where: string,
   options: OptionsOf<typeof inspectCommandLine>,
@@ -88,9 +88,15 @@ export async function inspect(
     );
   }
 
-  const problems = stdout.isClosed ? [] : await directory.corruptionIn(logs);
-  for (const problem of problems) stderr.print(`${problem} The rest of that log is not shown.\n`);
-  return isSuccess && problems.length === 0 ? 0 : 1;
+  if (stdout.isClosed) return isSuccess ? 0 : 1;
+
+  const corruptions = await directory.corruptionIn(logs);
+  for (const it of corruptions) stderr.print(`${it} The rest of that log is not shown.\n`);
+  if (corruptions.length > 0) return 1;
+
+  const problem = file === null ? await directory.replayProblem() : null;
+  if (problem !== null) stderr.print(`${problem}\n`);
+  return isSuccess && problem === null ? 0 : 1;
 }
 
 async function* summaryLines(
