@@ -58,7 +58,14 @@ async function serve(file: string, flags: readonly string[]): Promise<number> {
     const { properties, warnings } = jvmFlagsFor(file, flags);
     for (const message of warnings) logger({ level: "warn", message });
 
-    const server = await runServer(loadConfig(file, properties), logger);
+    const loaded = loadConfig(file, properties);
+    const demands = process.env["ZOETROPE_DEMANDS"];
+    if (demands) {
+      const { meetDemands } = await import("./container/demands.ts");
+      meetDemands(JSON.parse(demands), file, loaded.config);
+    }
+
+    const server = await runServer(loaded, logger);
     announce(server);
 
     // With an IPC channel, the parent process is `zoetrope start`. If the parent ends, even by kill

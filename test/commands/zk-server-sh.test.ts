@@ -177,6 +177,28 @@ test("java.env runs once, may have commands that fail, and may omit the heap", a
   expect(readFileSync(join(root, "runs"), "utf8")).toBe("ran\n");
 });
 
+test("a container runs java.env once, and checks its variables afterwards", async () => {
+  const root = temporaryDirectory();
+  writeFileSync(join(root, "java.env"), "echo ran >>runs");
+  writeFileSync(join(root, "zoo.cfg"), `dataDir=${root}/data\nadmin.enableServer=false`);
+  const env = {
+    PATH: `${inCheckout("bin")}:${process.env["PATH"]}`,
+    ZOOCFGDIR: root,
+    ZOO_USER: "root",
+    ZOO_SERVERS: "server.1=127.0.0.1:1:2 server.2=127.0.0.1:3:4",
+  };
+
+  const options = { cwd: root, env, reject: false, timeout: HANG_MS };
+  const { stdout } = await execa(
+    "bash",
+    [inCheckout("deploy/image/docker-entrypoint.sh")],
+    options,
+  );
+
+  expect(stdout).toContain("The variable ZOO_SERVERS is set, but");
+  expect(readFileSync(join(root, "runs"), "utf8")).toBe("ran\n");
+});
+
 test.for([
   ["", ["strat"], "Usage"],
   ["", ["start", "zoo.cfg", "-Dzookeeper.skipACL=no"], "Too many arguments"],

@@ -113,17 +113,11 @@ export const bitnami: Image = {
         ZOETROPE_LOG_LEVEL: logLevelOf(get("ZOO_LOG_LEVEL")),
       },
       demands: {
-        ZOO_SERVERS: ({ standalone }) => !standalone || servers.length < 2,
-        ZOO_ENABLE_AUTH: ({ saslUsers, kerberos, enforcedAuthSchemes }) => {
-          const offersLogins = (saslUsers ?? kerberos) !== null;
-          const requiresLogins = enforcedAuthSchemes.length > 0;
-          return !hasLogins || (offersLogins && (allowsAnonymous || requiresLogins));
-        },
-        ZOO_ENABLE_QUORUM_AUTH: ({ quorumAuth }) => !hasQuorumLogins || quorumAuth !== null,
-        ZOO_TLS_CLIENT_ENABLE: (config) =>
-          !hasTls || config.secureClientPort !== null || config.clientPortUnification,
-        ZOO_TLS_QUORUM_ENABLE: (config) =>
-          !hasQuorumTls || config.sslQuorum || config.portUnification,
+        ZOO_SERVERS: servers.length > 1 && "ensemble",
+        ZOO_ENABLE_AUTH: hasLogins && (allowsAnonymous ? "logins" : "onlyLogins"),
+        ZOO_ENABLE_QUORUM_AUTH: hasQuorumLogins && "quorumLogins",
+        ZOO_TLS_CLIENT_ENABLE: hasTls && "tls",
+        ZOO_TLS_QUORUM_ENABLE: hasQuorumTls && "quorumTls",
       },
     };
   },

@@ -94,7 +94,7 @@ export const confluent: Image = {
         .names(/^(KAFKA_(\w+_)?OPTS|EXTRA_ARGS)$/)
         .map((name) => variables.get(name) ?? ""),
       environment: { ZOETROPE_LOG_LEVEL: logLevelOf(get("LOG4J_ROOT_LOGLEVEL")) },
-      demands: { ZOOKEEPER_SERVERS: ({ standalone }) => !standalone || servers.length < 2 },
+      demands: { ZOOKEEPER_SERVERS: servers.length > 1 && "ensemble" },
     };
   },
 };

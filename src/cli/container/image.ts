@@ -7,7 +7,7 @@
  */
 import { trimBlanks } from "../../common/blanks.ts";
 import { StartError } from "../../host/start-error.ts";
-import type { ServerConfig } from "../../server/config/config.ts";
+import type { Demands } from "./demands.ts";
 
 type ImageName = "official" | "bitnami" | "confluent";
 
@@ -58,11 +58,7 @@ export interface Setup {
   /** Environment variables for the server's process. */
   readonly environment?: Readonly<Record<string, string | undefined>>;
 
-  /**
-   * Checks that the final configuration does what a variable asks for, by the variable's name. A
-   * mounted zoo.cfg replaces `settings`, and could otherwise drop a request for TLS unnoticed.
-   */
-  readonly demands: Readonly<Record<string, (config: ServerConfig) => boolean>>;
+  readonly demands: Demands;
 }
 
 /** The error with which a container refuses to start. */

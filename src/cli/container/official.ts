@@ -69,8 +69,7 @@ export const official = (environment: NodeJS.ProcessEnv): Image => ({
         ...extra,
       ],
       demands: {
-        ZOO_SERVERS: ({ standalone }) =>
-          !standalone || servers.filter(([key]) => key.startsWith("server.")).length < 2,
+        ZOO_SERVERS: servers.filter(([key]) => key.startsWith("server.")).length > 1 && "ensemble",
       },
     };
   },

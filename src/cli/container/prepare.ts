@@ -19,20 +19,17 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { hasData } from "../../host/config/data-location.ts";
-import { jvmFlagsFor } from "../../host/config/jvm-flags.ts";
-import { loadConfig, readText } from "../../host/config/load-config.ts";
+import { readText } from "../../host/config/load-config.ts";
 import { makeDirectory } from "../../host/disk/directories.ts";
 import { readIfThere, writePrivateFile } from "../../host/disk/files.ts";
 import { reason } from "../../host/start-error.ts";
 import { lastValueOf, parseProperties } from "../../server/config/properties.ts";
+import { UNPROTECTED_MARKER } from "./demands.ts";
 import { type Image, type Owner, refusal, type Setup, type Variables } from "./image.ts";
 import { volumeWarnings } from "./volumes.ts";
 
 /** Writable for every user, even if the container's file system is read-only. */
 const FALLBACK_DIR = "/dev/shm/zoetrope";
-
-/** A marker file in the data directory. It exists until the root of a new tree has got its ACL. */
-export const UNPROTECTED_MARKER = "zoetrope.unprotected";
 
 /** Names of variables that may decide membership, the place of data, or protection. */
 const CRITICAL_NAME = new RegExp(
@@ -48,7 +45,6 @@ const GENERATED_JAAS_HEADER = "// Written from the variables of the container at
 
 export interface Prepared {
   readonly configFile: string;
-  readonly dataDir: string;
   /** Variables for zkServer.sh. */
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** The user that this process has become instead of root; null if the user has not changed. */
@@ -110,13 +106,11 @@ export function prepare(
     ...(setup.flags ?? []),
   ];
   const JDK_JAVA_OPTIONS = flags.filter(Boolean).join(" ");
-  Object.assign(process.env, { JDK_JAVA_OPTIONS });
 
-  checkDemands(configFile, setup.demands);
   linkConfigFile(configFile);
 
   const environment = { ...setup.environment, JDK_JAVA_OPTIONS };
-  return { configFile, dataDir, environment, user, warnings };
+  return { configFile, environment, user, warnings };
 }
 
 /** Whether the configuration has no server with a lower id than this one. */
@@ -143,22 +137,6 @@ function writeDataFiles(
       `User ${process.getuid?.()} cannot write to ${dataDir}: ${reason(error)}. Make that ` +
         "user the owner of the volume, or start the container as root.",
     );
-  }
-}
-
-/**
- * Loads the configuration as the server will, and checks that it does what the variables ask for.
- */
-function checkDemands(configFile: string, demands: Setup["demands"]): void {
-  const { config } = loadConfig(configFile, jvmFlagsFor(configFile, []).properties);
-
-  for (const [name, isMet] of Object.entries(demands)) {
-    if (!isMet(config)) {
-      throw refusal(
-        `The variable ${name} is set, but ${configFile} does not have the matching settings. ` +
-          "Add them to that file, or remove either the file or the variable.",
-      );
-    }
   }
 }
 
