@@ -177,6 +177,18 @@ test("java.env runs once, may have commands that fail, and may omit the heap", a
   expect(readFileSync(join(root, "runs"), "utf8")).toBe("ran\n");
 });
 
+test.for([
+  ["\ufeffCLIENT_JVMFLAGS=-Dzookeeper.client.secure=true", "line 1 of"],
+  ["CLIENT_JVMFLAGS=$(cat missing)", "line 1 of"],
+  ['CLIENT_JVMFLAGS="-Dzookeeper.client.secure = true"', "would have no effect"],
+] as const)("zkCli.sh does not connect without the flags of %j", async ([text, why]) => {
+  const root = temporaryDirectory();
+  writeFileSync(join(root, "java.env"), text);
+
+  const args = ["--config", root, "-server", "127.0.0.1:1", "help"];
+  await expect(execa(inCheckout("bin/zkCli.sh"), args)).rejects.toThrow(why);
+});
+
 test("a container runs java.env once, and checks its variables afterwards", async () => {
   const root = temporaryDirectory();
   writeFileSync(join(root, "java.env"), "echo ran >>runs");

@@ -15,6 +15,7 @@ import {
   type ClientConfiguration,
   readClientConfiguration,
 } from "../../host/config/client-configuration.ts";
+import { checkClientFlags } from "../../host/config/jvm-flags.ts";
 import { systemProperties } from "../../server/config/properties.ts";
 import { Output } from "../output.ts";
 import { endProgress, showProgress } from "../progress-line.ts";
@@ -305,6 +306,7 @@ function unrecognized(option: string): CliError {
 /** Reads the settings from the client's configuration file and the `-D` flags. */
 function readSettings(file: string | null, properties: readonly string[]): ClientConfiguration {
   try {
+    checkClientFlags();
     return readClientConfiguration(file, systemProperties(properties));
   } catch (error) {
     throw new CliError((error as Error).message);

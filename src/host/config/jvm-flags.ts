@@ -77,13 +77,13 @@ export interface JvmFlags {
  * @throws StartError if a flag could be lost
  */
 export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFlags {
-  const haveRun = process.env["ZOETROPE_ENV_FILES"]?.match(/.+/g) ?? [];
+  const haveRun = scriptsThatRan();
   const beside = FILES.map((name) => join(resolve(dirname(configFile)), name)).filter(isThere);
   const text = [...haveRun, ...beside].map(textOfScript).join("\n");
 
   const isNew = (file: string) => !haveRun.some((it) => realpathSync(it) === realpathSync(file));
   const env = variablesAfter(beside.filter(isNew));
-  refuseFailedLines(env["ZOETROPE_ENV_ERRORS"] ?? "", text);
+  refuseFailedLines(env["ZOETROPE_ENV_ERRORS"] ?? "", text, FLAGS);
 
   // Apache would use only the scripts that zkServer.sh has run, so no other one undoes their flags.
   const sources = haveRun.length === 0 ? [env] : [env, process.env];
@@ -118,6 +118,21 @@ export function jvmFlagsFor(configFile: string, given: readonly string[]): JvmFl
         ? []
         : [`These settings are for Java, and have no effect: ${[...new Set(ignored)].join(", ")}.`],
   };
+}
+
+/**
+ * The same checks for zkCli.sh, which would otherwise connect without TLS or a login.
+ * @throws StartError if a flag could be lost
+ */
+export function checkClientFlags(): void {
+  const names = ["CLIENT_JVMFLAGS", "JVMFLAGS"];
+  const text = scriptsThatRan().map(textOfScript).join("\n");
+  refuseFailedLines(process.env["ZOETROPE_ENV_ERRORS"] ?? "", text, names);
+  for (const name of names) flagsIn(name, process.env[name] ?? "");
+}
+
+function scriptsThatRan(): readonly string[] {
+  return process.env["ZOETROPE_ENV_FILES"]?.match(/.+/g) ?? [];
 }
 
 /**
@@ -192,15 +207,16 @@ function variablesAfter(files: readonly string[]): Variables {
  * Bash continues after a line that fails, but that line may be the one that demands authentication.
  * @param errors bash's own errors, and the commands that have failed, from bin/zkEnvFile.sh
  * @param text that of all scripts
+ * @param names the variables whose flags are used
  */
-function refuseFailedLines(errors: string, text: string): void {
-  const assignmentsOfFlags = new RegExp(`\\b(${FLAGS.join("|")})\\+?=("[^"]*"|\\\\\\n|.)*`, "g");
+function refuseFailedLines(errors: string, text: string, names: readonly string[]): void {
+  const assignmentsOfFlags = new RegExp(`\\b(${names.join("|")})\\+?=("[^"]*"|\\\\\\n|.)*`, "g");
   const inputs =
     text
       .match(assignmentsOfFlags)
       ?.join()
       .match(/(?<=\$\{?)\w+/g) ?? [];
-  const setsFlags = new RegExp(`\\b(${[...FLAGS, ...inputs].join("|")})\\+?=`);
+  const setsFlags = new RegExp(`\\b(${[...names, ...inputs].join("|")})\\+?=`);
 
   for (const [, file, line, command] of errors.matchAll(/^(.+?): line (\d+): (failed: .*)?/gm)) {
     // Other commands may fail, such as a grep that finds nothing, or the rotation of a missing log.
