@@ -309,6 +309,7 @@ export function logTooShort({
   const message =
     `The log ends at ${formatZxid(lastZxid)}, ` +
     `but log/lastCommitted says that it had the committed transaction ${formatZxid(committed)}. ` +
+    "Is the newest log missing? " +
     "If you have copied a backup over existing files, copy it into empty directories instead.";
   return failure("LOG_TOO_SHORT", "log", message);
 }

@@ -43,7 +43,10 @@ import {
   loadSnapshot,
   type SnapshotVerdict,
 } from "../../server/persistence/snapshot/snapshot-reader.ts";
-import { DEFAULT_STORAGE_CONFIG } from "../../server/persistence/storage-facts.ts";
+import {
+  DEFAULT_STORAGE_CONFIG,
+  type StorageConfig,
+} from "../../server/persistence/storage-facts.ts";
 import { verifyLog } from "../../server/persistence/verify-file.ts";
 import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
@@ -337,17 +340,17 @@ export class DataDirectory {
   /** Recovers the history alone, without the epochs and the secret of the server that wrote it. */
   recover(
     options: Pick<Trial, "limit" | "emptied"> = {},
-    { withoutTree = false } = {},
+    config: StorageConfig = DEFAULT_STORAGE_CONFIG,
   ): Promise<Verdict> {
     return verdictWhileRunning(
       { disk: this.disk, pause: this.pause, without: SECRET_FILE, ...options },
-      { ...DEFAULT_STORAGE_CONFIG, epochFiles: false, withoutTree },
+      { ...config, epochFiles: false },
     );
   }
 
   /** Why a server would not replay the logs after the newest snapshot; null if it would. */
-  async replayProblem(): Promise<string | null> {
-    const { failure, snapshot } = await this.recover({}, { withoutTree: true });
+  async replayProblem(config: StorageConfig = DEFAULT_STORAGE_CONFIG): Promise<string | null> {
+    const { failure, snapshot } = await this.recover({}, { ...config, withoutTree: true });
     return failure === null || snapshot === null ? null : this.#withPaths(failure.message);
   }
 

@@ -18,6 +18,7 @@ import {
   backupCommand,
   compareCommand,
   cutCommand,
+  forceNewEnsembleCommand,
   inspectCommand,
   restoreCommand,
 } from "./commands.ts";
@@ -29,6 +30,7 @@ const COMMANDS = {
   backup: backupCommand,
   compare: compareCommand,
   cut: cutCommand,
+  force: forceNewEnsembleCommand,
   inspect: inspectCommand,
   restore: restoreCommand,
 };
@@ -266,6 +268,7 @@ test.for([
     ["inspect", "--txns"],
     ["inspect", "--nodes"],
     ["inspect", "--node", "/a"],
+    ["force"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toMatch(/@server\/version-2\/log\.10 is (corrupt|not a valid)/);
@@ -318,6 +321,25 @@ test("a backup copies a snapshot that no txn follows yet", async () => {
   expect(await run("backup", "--once", "@server", "@copy")).toContain("exit code 0");
   expect(await run("backup", "--once", "@server", "@copy")).toContain("lastZxid=0x3e800000000");
   expect(await run("inspect", "@copy", "--nodes")).toContain("The tree at 0x3e800000000");
+});
+
+test.for([
+  ["restore", "@server", "--to", "@a", "--to", "@b"],
+  ["restore", "@server", "--to", "@a", "--only", "/a", "--only", "/zookeeper"],
+  ["inspect", "@server", "--txns", "--nodes"],
+  ["inspect", "@server", "--txns", "--node", "/a"],
+  ["inspect", "@server/version-2/log.1", "--nodes"],
+  ["inspect", "@server/version-2/snapshot.f", "--txns"],
+  ["compare", "@server/version-2/snapshot.f", "@server/version-2/snapshot.f", "--at", "0x3"],
+] as const)("%s does not skip an option: %#", async ([command, ...args]) => {
+  expect(await run(command, ...args)).toMatch(/once for each|only one of|only for a whole/);
+});
+
+test("a command that does without a corrupt snapshot says so", async () => {
+  truncateSync(join(directory, "server/version-2/snapshot.f"), 500);
+
+  expect(await run("cut", "@server")).toMatch(/snapshot.f is not a usable .*\nNo cut is needed/);
+  expect(await run("compare", "@server", "@server")).toContain("snapshot.f is not a usable");
 });
 
 test("an argument that would have no effect is rejected", async () => {

@@ -10,7 +10,7 @@ import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { escapeControls } from "../../../common/untrusted-text.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
-import { stdout } from "../../output.ts";
+import { stderr, stdout } from "../../output.ts";
 import { differences, lastCommonIn } from "../compare.ts";
 import type { DataDirectory } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
@@ -35,6 +35,10 @@ export async function compare(
 ): Promise<number> {
   const firstPlace = locateOperand(one);
   const secondPlace = locateOperand(other);
+  if (options.at !== undefined && firstPlace.file !== null && secondPlace.file !== null) {
+    throw new Refusal("--at can be used only for a whole directory.");
+  }
+
   await using first = openDirectory(firstPlace.dirs);
   await using second = openDirectory(secondPlace.dirs);
 
@@ -194,12 +198,16 @@ function treesAt(zxid: Zxid, one: Operand, other: Operand): Promise<[Database, D
 
 /** The tree of a directory at `zxid` or else at its end, or the tree in a single snapshot. */
 async function loadTree(
-  { place: { file }, directory }: Operand,
+  { name, place: { file }, directory }: Operand,
   zxid: Zxid | null,
 ): Promise<Database> {
-  if (file === null) return (await directory.treeAt(zxid)).database;
+  if (file === null) {
+    const { database, remarks } = await directory.treeAt(zxid);
+    for (const { message } of remarks) stderr.print(`${name}: ${message}\n`);
+    return database;
+  }
 
-  const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
+  const snapshot = (await directory.snapshots()).find((it) => it.name === file);
   if (snapshot === undefined) {
     throw new Refusal(
       `${file} is a transaction log, which cannot be compared on its own. Give its ` +

@@ -115,13 +115,12 @@ async function showDamage(
     return 1;
   }
 
-  for (const { level, message } of verdict.warnings) {
-    if (level === "error") stdout.print(`${message}\n`);
-  }
+  for (const { message } of verdict.warnings) stdout.print(`${withRealPaths(message, paths)}\n`);
   const end = config.epochFiles
     ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
     : "";
-  stdout.print(`No corruption was found.${end}\n`);
+  const summary = verdict.warnings.length === 0 ? "No corruption was found." : "No cut is needed.";
+  stdout.print(`${summary}${end}\n`);
   return 0;
 }
 

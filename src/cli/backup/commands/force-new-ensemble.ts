@@ -8,7 +8,8 @@ import { forgetEarlierSettings } from "../../../host/config/membership-files.ts"
 import { commandLine } from "../../command-line.ts";
 import { stdout } from "../../output.ts";
 import { forgetVoters } from "../membership.ts";
-import { historyOf, keepingOwner, openDirectory, votersOfConfig } from "./places.ts";
+import { Refusal } from "../refusal.ts";
+import { historyOf, keepingOwner, openDirectory, settingsOf, votersOfConfig } from "./places.ts";
 import { lockStoppedServers } from "./running-server.ts";
 
 export const forceNewEnsembleCommandLine = commandLine(
@@ -33,6 +34,13 @@ export async function forceNewEnsemble(where: string): Promise<number> {
   const release = await lockStoppedServers([dirs], "force-new-ensemble");
   try {
     await using open = openDirectory(dirs);
+    const problem = await open.directory.replayProblem(settingsOf(where, dirs));
+    if (problem !== null) {
+      throw new Refusal(
+        `${problem} Continue from another server, or see \`zoetrope salvage --help\`.`,
+      );
+    }
+
     const configured = votersOfConfig(where) ?? [];
     const hasOtherVoters = configured.length > 1;
     const earlier = await keepingOwner(dirs, () =>

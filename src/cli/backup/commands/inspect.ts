@@ -56,13 +56,17 @@ export async function inspect(
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
 
-  const showsTxns = options.txns || (file !== null && snapshot === undefined);
-  const showsTree = !showsTxns && options.node === undefined && (options.nodes || file !== null);
+  // A single log has only txns, and a single snapshot only nodes.
+  const readsLogs = options.txns || options.node !== undefined || (file !== null && !snapshot);
+  const showsTree = options.nodes || snapshot !== undefined;
+  if ((readsLogs && showsTree) || (options.txns && options.node !== undefined)) {
+    throw new Refusal("Give only one of --txns and --node, for logs, and --nodes, for a tree.");
+  }
   if (options.at !== undefined && (!showsTree || file !== null)) {
     throw new Refusal("--at can be used only with --nodes, and only for a whole directory.");
   }
 
-  if (showsTree && snapshot !== undefined) {
+  if (snapshot !== undefined) {
     await stdout.printLines(nodeLines((await directory.treeIn(snapshot)).database, format));
     return 0;
   }
@@ -78,7 +82,7 @@ export async function inspect(
   let isSuccess = true;
   if (options.node !== undefined) {
     isSuccess = await printNodeHistory(directory, logs, options.node, format);
-  } else if (showsTxns) {
+  } else if (readsLogs) {
     await stdout.printLines(txnLines(directory, logs, format));
   } else {
     await stdout.printLines(

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { Option } from "@commander-js/extra-typings";
+import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
 import { pathProblem } from "../../../client/operations.ts";
@@ -38,18 +38,20 @@ export const restoreCommandLine = commandLine(
     "create a data directory for a new ensemble; do this for each of its servers, " +
       "then start them. (A single member needs no restore: it gets the data of the others.) " +
       "All sessions end, and their ephemeral nodes are removed",
+    onlyOnce,
   )
   .option(
     "--into <host:port,…>",
     "connect to a running ensemble as a client, and write the nodes into it. The versions of " +
       "nodes are not restored. Existing sessions and ephemeral nodes stay",
+    onlyOnce,
   )
   .option(
     "--at <moment>",
     "restore the tree as it was at this time (2026-12-18T09:30:00Z) or zxid " +
       "(0x500000012); default: the newest",
   )
-  .option("--only <path>", "restore only this node and everything below it", "/")
+  .option("--only <path>", "restore only this node and everything below it", onlyOnce)
   .optionsGroup("With --to:")
   .option(
     "--epoch <n>",
@@ -84,6 +86,12 @@ export const restoreCommandLine = commandLine(
     "a file with settings for TLS, SASL and jute.maxbuffer, in the format of zkCli.sh",
   );
 
+/** A second value would replace the first, which would then not be restored. */
+function onlyOnce(value: string, earlier: string | undefined): string {
+  if (earlier !== undefined) throw new InvalidArgumentError("Run the command once for each value.");
+  return value;
+}
+
 type Options = OptionsOf<typeof restoreCommandLine>;
 
 /** How many of the differing nodes a refusal names. */
@@ -91,7 +99,7 @@ const MAX_LISTED_PATHS = 5;
 
 /** Rebuilds the tree from the backup and writes it to the target. Returns the exit code. */
 export async function restore(backup: string, options: Options): Promise<number> {
-  const { to, into, only } = options;
+  const { to, into, only = "/" } = options;
   checkOptions(options);
 
   await using source = openDirectory(historyOf(backup).dirs);
@@ -130,7 +138,7 @@ export async function restore(backup: string, options: Options): Promise<number>
 
 /** @throws UsageError or Refusal if the options do not go together */
 function checkOptions(options: Options): void {
-  const { to, into, only } = options;
+  const { to, into, only = "/" } = options;
   if ((to === undefined) === (into === undefined)) {
     throw new UsageError("Give either --to or --into.");
   }
@@ -163,7 +171,7 @@ async function restoreToDirectory(
   to: string,
   zxid: Zxid,
   database: Database,
-  { only: subtree, separateEnsemble }: Options,
+  { only: subtree = "/", separateEnsemble }: Options,
   backup: string,
 ): Promise<void> {
   const dirs = makePrivate(to);
