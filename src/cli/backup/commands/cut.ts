@@ -119,7 +119,10 @@ async function showDamage(
   const end = config.epochFiles
     ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
     : "";
-  const summary = verdict.warnings.length === 0 ? "No corruption was found." : "No cut is needed.";
+  const isCorrupt = verdict.warnings.some(
+    ({ level, data }) => level === "error" || data?.["code"] === "SNAPSHOT_SKIPPED",
+  );
+  const summary = isCorrupt ? "No cut is needed." : "No corruption was found.";
   stdout.print(`${summary}${end}\n`);
   return 0;
 }
