@@ -110,7 +110,7 @@ export async function verdictOn(trial: Trial, config: StorageConfig): Promise<Ve
       fact: resolve,
     });
 
-    // Like an observer, a command has acknowledged nothing, so its history may end before the limit.
+    // Like an observer, a command has acknowledged nothing, so it may end before the limit.
     if (limit === null) storage.recover();
     else storage.truncate(limit, { observes: true });
   });
