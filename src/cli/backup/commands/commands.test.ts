@@ -6,6 +6,7 @@ import {
   renameSync,
   rmSync,
   statSync,
+  truncateSync,
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
@@ -17,6 +18,7 @@ import {
   backupCommand,
   compareCommand,
   cutCommand,
+  forceNewEnsembleCommand,
   inspectCommand,
   restoreCommand,
 } from "./commands.ts";
@@ -28,6 +30,7 @@ const COMMANDS = {
   backup: backupCommand,
   compare: compareCommand,
   cut: cutCommand,
+  force: forceNewEnsembleCommand,
   inspect: inspectCommand,
   restore: restoreCommand,
 };
@@ -265,6 +268,7 @@ test.for([
     ["inspect", "--txns"],
     ["inspect", "--nodes"],
     ["inspect", "--node", "/a"],
+    ["force"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toMatch(/@server\/version-2\/log\.10 is (corrupt|not a valid)/);
@@ -272,6 +276,37 @@ test.for([
   }
 
   expect(await run("restore", "@server", "--to", "@new", "--at", "0xf")).toContain("exit code 0");
+});
+
+test.for([
+  ["is deleted", (log: string) => rmSync(log)],
+  ["has another name", (log: string) => renameSync(log, join(log, "../notes"))],
+  ["is cut short", (log: string) => truncateSync(log, 500)],
+] as const)("no command accepts a backup whose newest log %s", async ([, change]) => {
+  await run("backup", "--once", "@server", "@copy");
+  cpSync(join(directory, "copy"), join(directory, "moved"), { recursive: true });
+  change(join(directory, "moved/version-2/log.10"));
+
+  for (const [command, ...args] of [
+    ["restore", "--to", "@new"],
+    ["backup", "@second", "--once"],
+    ["compare", "@server"],
+    ["inspect", "--txns"],
+  ] as const) {
+    const text = await run(command, "@moved", ...args);
+    expect(text).toContain("0x18");
+    expect(text).not.toContain("exit code 0");
+  }
+  expect(await run("restore", "@moved", "--to", "@new", "--at", "0xf")).toContain("exit code 0");
+
+  // Earlier versions wrote no mark.
+  rmSync(join(directory, "moved/version-2/lastCommitted"));
+  expect(await run("restore", "@moved", "--to", "@old")).toContain("exit code 0");
+});
+
+test("a listing fails if a log that a server needs is missing", async () => {
+  for (const name of ["snapshot.f", "log.1"]) rmSync(join(directory, "server/version-2", name));
+  expect(await run("inspect", "@server", "--txns")).toMatch(/are missing .*\nexit code 1$/);
 });
 
 test("a backup fails if it cannot copy anything", async () => {
@@ -286,6 +321,25 @@ test("a backup copies a snapshot that no txn follows yet", async () => {
   expect(await run("backup", "--once", "@server", "@copy")).toContain("exit code 0");
   expect(await run("backup", "--once", "@server", "@copy")).toContain("lastZxid=0x3e800000000");
   expect(await run("inspect", "@copy", "--nodes")).toContain("The tree at 0x3e800000000");
+});
+
+test.for([
+  ["restore", "@server", "--to", "@a", "--to", "@b"],
+  ["restore", "@server", "--to", "@a", "--only", "/a", "--only", "/zookeeper"],
+  ["inspect", "@server", "--txns", "--nodes"],
+  ["inspect", "@server", "--txns", "--node", "/a"],
+  ["inspect", "@server/version-2/log.1", "--nodes"],
+  ["inspect", "@server/version-2/snapshot.f", "--txns"],
+  ["compare", "@server/version-2/snapshot.f", "@server/version-2/snapshot.f", "--at", "0x3"],
+] as const)("%s does not skip an option: %#", async ([command, ...args]) => {
+  expect(await run(command, ...args)).toMatch(/once for each|only one of|only for a whole/);
+});
+
+test("a command that does without a corrupt snapshot says so", async () => {
+  truncateSync(join(directory, "server/version-2/snapshot.f"), 500);
+
+  expect(await run("cut", "@server")).toMatch(/snapshot.f is not a usable .*\nNo cut is needed/);
+  expect(await run("compare", "@server", "@server")).toContain("snapshot.f is not a usable");
 });
 
 test("an argument that would have no effect is rejected", async () => {

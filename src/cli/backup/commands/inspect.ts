@@ -43,7 +43,7 @@ export const inspectCommandLine = commandLine(
 /** Makes the line for one result, either from its data for programs or from its text. */
 type Format = (row: Readonly<Record<string, unknown>>, text: string) => string;
 
-/** Returns the exit code: 1 if a file is corrupt, or if no txn wrote the node of `--node`. */
+/** Returns the exit code: 1 if a file is corrupt or missing, or no txn wrote the `--node`. */
 export async function inspect(
   where: string,
   options: OptionsOf<typeof inspectCommandLine>,
@@ -56,13 +56,17 @@ export async function inspect(
   const logs = (await directory.logs()).filter(({ name }) => file === null || name === file);
   const snapshot = (await directory.snapshots()).find(({ name }) => name === file);
 
-  const showsTxns = options.txns || (file !== null && snapshot === undefined);
-  const showsTree = !showsTxns && options.node === undefined && (options.nodes || file !== null);
+  // A single log has only txns, and a single snapshot only nodes.
+  const readsLogs = options.txns || options.node !== undefined || (file !== null && !snapshot);
+  const showsTree = options.nodes || snapshot !== undefined;
+  if ((readsLogs && showsTree) || (options.txns && options.node !== undefined)) {
+    throw new Refusal("Give only one of --txns and --node, for logs, and --nodes, for a tree.");
+  }
   if (options.at !== undefined && (!showsTree || file !== null)) {
     throw new Refusal("--at can be used only with --nodes, and only for a whole directory.");
   }
 
-  if (showsTree && snapshot !== undefined) {
+  if (snapshot !== undefined) {
     await stdout.printLines(nodeLines((await directory.treeIn(snapshot)).database, format));
     return 0;
   }
@@ -78,7 +82,7 @@ export async function inspect(
   let isSuccess = true;
   if (options.node !== undefined) {
     isSuccess = await printNodeHistory(directory, logs, options.node, format);
-  } else if (showsTxns) {
+  } else if (readsLogs) {
     await stdout.printLines(txnLines(directory, logs, format));
   } else {
     await stdout.printLines(
@@ -88,9 +92,15 @@ export async function inspect(
     );
   }
 
-  const problems = stdout.isClosed ? [] : await directory.corruptionIn(logs);
-  for (const problem of problems) stderr.print(`${problem} The rest of that log is not shown.\n`);
-  return isSuccess && problems.length === 0 ? 0 : 1;
+  if (stdout.isClosed) return isSuccess ? 0 : 1;
+
+  const corruptions = await directory.corruptionIn(logs);
+  for (const it of corruptions) stderr.print(`${it} The rest of that log is not shown.\n`);
+  if (corruptions.length > 0) return 1;
+
+  const problem = file === null ? await directory.replayProblem() : null;
+  if (problem !== null) stderr.print(`${problem}\n`);
+  return isSuccess && problem === null ? 0 : 1;
 }
 
 async function* summaryLines(
