@@ -38,10 +38,10 @@ export const RENEW_FROM = 1 / 6;
 export const ANSWER_UNTIL = 1 / 3;
 
 /**
- * At this age an owner is disconnected, if a confirmation is overdue. A client that only pings
- * gives up at the same time. It has the rest of T to find a server with a leader.
+ * At this age an owner is disconnected, if a confirmation is overdue. That is just before a client
+ * that only pings gives up. It has the rest of T to find a server with a leader.
  */
-export const SEND_AWAY_FROM = 2 / 3;
+export const SEND_AWAY_FROM = 0.65;
 
 /** The time that the leader has to confirm a report. */
 export const CONFIRM_WITHIN = 1 / 6;

@@ -86,13 +86,13 @@ test("a confirmation counts from when the reported client was heard, however lat
   expect(client.replies()).toEqual([]);
 });
 
-test("without a confirmation, an owner is sent away after 2/3 of its timeout, and cannot come back", () => {
+test("without a confirmation, an owner is sent away before it gives up, and cannot come back", () => {
   const { server, client, wait, tick } = follower();
 
   server.pass(1000);
   client.ask(...ping);
   tick();
-  wait(2999);
+  wait(2899);
   expect(client.closed).toBe(false);
 
   wait(1);
@@ -156,7 +156,7 @@ test("the deadlines of a thousand owners share their checks", () => {
   for (const [i, client] of clients.entries()) client.ask(...create(`/${i}`, EPHEMERAL));
   server.service.suspend(10_000);
   server.endTurn();
-  expect(wait(3375)).toBeLessThan(25);
+  expect(wait(3290)).toBeLessThan(25);
   expect(clients.filter(({ closed }) => !closed).length, "open connections").toBe(0);
 });
 
@@ -273,6 +273,23 @@ describe("a client without ephemeral nodes", () => {
     expect(client.replies()).toEqual([]);
     expect(client.closed).toBe(true);
   });
+
+  test.for(["without", "despite"])(
+    "is sent away before it gives up waiting for the answer to a write, %s crst",
+    (crst) => {
+      const { server, client, wait } = unconfirmed();
+      server.immediate = false;
+      client.ask(...setData("/", "x"));
+      if (crst === "despite") {
+        for (const { counters } of server.service.connections()) counters.reset();
+      }
+
+      wait(3800);
+      expect(client.closed).toBe(false);
+      wait(199);
+      expect(client.closed).toBe(true);
+    },
+  );
 
   test("needs a lease while its move is not applied, since it may own a node by then", () => {
     const { server, client, wait, confirm } = follower("nothing");

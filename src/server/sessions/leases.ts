@@ -415,22 +415,28 @@ export class Leases<C extends SessionConnection> {
   /**
    * An owner is disconnected when its lease is old and the leader has had enough time to confirm a
    * report. For a client that waits to resume its session, only the second condition counts. One
-   * that waits for a new session has nothing to lose, and stays as long as any other client.
+   * that waits for a new session has nothing to lose, and stays as long as a reader.
    */
   #deadlineOf(connection: C, nowMs: number): number {
-    const { timeoutMs, lease } = connection;
+    const { timeoutMs, lease, lastReplyMs } = connection;
     const leaderOverdueMs = this.#leaderOverdueMs(timeoutMs);
     if (connection.awaitsSession && !connection.createsSession) return leaderOverdueMs;
 
     const leaseOldMs = lease.fromMs + timeoutMs * SEND_AWAY_FROM;
     if (this.#needsLease(connection)) return Math.max(leaseOldMs, leaderOverdueMs);
 
-    // Any other client stays as long as at an Apache learner, which lets its clients go when the
+    // A client whose write is stuck gets no answers, so it is better off at another server too.
+    if (connection.isBusy) {
+      const waitedLongMs = lastReplyMs + timeoutMs * SEND_AWAY_FROM;
+      return Math.max(leaseOldMs, leaderOverdueMs, waitedLongMs);
+    }
+
+    // A reader stays exactly as long as at an Apache learner, which lets its clients go when the
     // leader has been silent for syncLimit. Waiting for the next leader could cost its session.
     const leaderHeardMs = this.upstream?.leaderHeardMs ?? Number.POSITIVE_INFINITY;
     const deadlineMs = leaderHeardMs + this.#options.settings.syncLimitMs;
 
-    // It is looked at again before that, because it may be an owner by then.
+    // It is looked at again before that, because it may have written by then.
     return Math.min(deadlineMs, nowMs + timeoutMs * CONFIRM_WITHIN);
   }
 }
