@@ -6,9 +6,9 @@
 /**
  * Characters that a terminal or a browser interprets instead of showing them: control characters,
  * line and paragraph separators, and format characters, which are invisible or change the writing
- * direction.
+ * direction. The two joiners stay, because Persian words and emoji contain them.
  */
-const CONTROLS = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu;
+const CONTROLS = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--\p{Join_Control}]/gv;
 
 /**
  * Replaces each control character by its escape sequence, such as `\u001b`, as in JSON. Use it for
