@@ -2,7 +2,7 @@
 import { atLeastOneIn, type Shard, shardOf } from "../../harness/shard.ts";
 import type { Search } from "../model-checker/search.ts";
 
-/** The searches that take 20 s or more. There is one for each shard. */
+/** The searches that take 20 s or more. Most shards make one of them. */
 export const LONGEST_SEARCHES = [
   "zab/crash and break",
   "servers/transfer",
@@ -20,6 +20,7 @@ export const LONGEST_SEARCHES = [
   "election/new epoch",
   "servers/late write",
   "reconfig/two changes",
+  "disks/emptied",
 ];
 
 /** The shard's part of the longest searches, and a quarter of the others. */

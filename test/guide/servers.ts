@@ -127,6 +127,7 @@ export async function emptyTheOthers(
 ): Promise<void> {
   for (const server of others) server.wipe();
   others.forEach(loseLog);
+  others[0]!.declareNew();
   for (const server of others) server.start();
   for (const server of others) await server.serves();
 }
