@@ -76,7 +76,8 @@ function shape(word: string, text: string): readonly string[] {
     .split("\n")
     .map(numberFormats);
 
-  if (word === "envi") return lines.map((line) => line.replace(/=.*/, ""));
+  // Zoetrope keeps the names that the memory has had up to Apache ZooKeeper 3.9.
+  if (word === "envi") return lines.map((line) => line.replace(/=.*/, "").replace(/^jvm\./, "os."));
   if (word === "dump") return lines.filter((line) => line !== "N expire at DATE:").sort();
   return ["cons", "stat", "wchc", "wchp"].includes(word) ? lines.sort() : lines;
 }
@@ -92,15 +93,8 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
   }
 
   const unknown = [...ours.mntr.keys()].filter((key) => !theirs.mntr.has(key));
-  // The first of these keys exists in Apache ZooKeeper 3.9.
-
-  // Apache has these keys only since 3.10.
-  const isOfNewerApache = (key: string): boolean => /^(op_count|ttl_node)_/.test(key);
   expect
-    .soft(
-      unknown.filter((key) => !isOfNewerApache(key)),
-      "mntr keys that Apache does not have",
-    )
+    .soft(unknown, "mntr keys that Apache does not have")
     .toEqual([
       "client_memory_bytes",
       "client_memory_largest_bytes",
@@ -109,7 +103,6 @@ async function compare(zoetrope: ServerProcess, apache: ServerProcess): Promise<
       "tree_memory_limit_bytes",
       "process_memory_bytes",
       "process_memory_limit_bytes",
-      "snapshot_error_count",
       "chart_steps",
     ]);
 

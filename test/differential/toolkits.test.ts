@@ -91,7 +91,10 @@ describe.skipIf(!installed)(`the toolkits${unless(installed, "Apache ZooKeeper 3
     const [actual, expected] = await outputs("zkTxnLogToolkit", "-d", "log.1");
     const readable = (line: string) =>
       line.replace(/multi .*/s, "multi check:/app,1;setData:/app,new,1");
-    expect(actual).toEqual(expected.map(readable));
+
+    // Apache ZooKeeper has printed this quote up to 3.9.
+    const quoted = (line: string) => line.replace(" delete /", " delete '/");
+    expect(actual).toEqual(expected.map(readable).map(quoted));
   });
 
   test("a snapshot is printed in the same way, apart from the order of siblings", async () => {

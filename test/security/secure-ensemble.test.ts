@@ -103,7 +103,10 @@ describe.skipIf(!openssl)(`servers with TLS between them${unless(openssl, "opens
         return file;
       };
       const right = jaas("right.conf", "pw");
-      vi.stubEnv("JAVA_TOOL_OPTIONS", `-Djava.security.auth.login.config=${right}`);
+      vi.stubEnv(
+        "JAVA_TOOL_OPTIONS",
+        `-Djava.security.auth.login.config=${right} -Dzookeeper.fips-mode=false`,
+      );
       onTestFinished(() => void vi.unstubAllEnvs());
 
       const logins = ["enableSasl", "learnerRequireSasl", "serverRequireSasl"].map(
