@@ -1,12 +1,14 @@
 /**
  * Runs a server's own recovery on a data directory, without changing any file. The commands take
- * their verdict and their newest tree from it, so they and the server cannot disagree.
+ * their verdict and their trees from it, so they and the server cannot disagree.
  */
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import type { RecoveryEvent } from "../../../spec/storage/recovery-setup.ts";
 import { NO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import type { DiskEffect } from "../../common/io/disk-io.ts";
 import type { LogMessage } from "../../common/io/environment.ts";
+import { OpCode } from "../../common/protocol/opcodes.ts";
+import type { Txn } from "../../common/protocol/txn.ts";
 import type { DiskClient } from "../../server/persistence/disk-client.ts";
 import { Storage } from "../../server/persistence/storage.ts";
 import type {
@@ -14,14 +16,18 @@ import type {
   StorageFact,
   StorageFailure,
 } from "../../server/persistence/storage-facts.ts";
-import { Database } from "../../server/tree/database.ts";
+import { type ApplyResult, Database } from "../../server/tree/database.ts";
 
-interface Trial {
+export interface Trial {
   readonly disk: DiskClient;
   /** Waits until a running server has completed its current write. */
   readonly pause: () => Promise<void>;
   /** A file that the recovery does not get to see. */
   readonly without?: string;
+  /** Snapshots that the recovery finds empty, so that it needs an older one and all txns since. */
+  readonly emptied?: ReadonlySet<string>;
+  /** The last txn to recover, as in a leader's TRUNC; by default, the last one of the log. */
+  readonly limit?: Zxid | null;
 }
 
 /** The result of a trial recovery. */
@@ -40,8 +46,18 @@ export interface Verdict {
   readonly ensembleId: string | null;
 }
 
-export async function verdictOn({ disk, without }: Trial, config: StorageConfig): Promise<Verdict> {
-  const database = new Database({ extendedTypes: true, digest: config.digestEnabled });
+/** Follows a history without keeping its nodes, for which the machine may have no memory left. */
+class DatabaseWithoutTree extends Database {
+  override apply(txn: Txn): ApplyResult {
+    return super.apply({ ...txn, body: { type: OpCode.error, err: 0 }, digest: null });
+  }
+}
+
+export async function verdictOn(trial: Trial, config: StorageConfig): Promise<Verdict> {
+  const { disk, without, emptied, limit = null } = trial;
+  const database = config.withoutTree
+    ? new DatabaseWithoutTree({ extendedTypes: true, digest: false })
+    : new Database({ extendedTypes: true, digest: config.digestEnabled });
   const warnings: LogMessage[] = [];
   let lastRead: string | null = null;
   let snapshot: string | null = null;
@@ -59,9 +75,12 @@ export async function verdictOn({ disk, without }: Trial, config: StorageConfig)
         );
 
       if (effect.type === "disk.list") {
-        disk.list(effect.area, (failure, files) =>
-          answer(failure, { files: files.filter(({ name }) => name !== without) }),
-        );
+        disk.list(effect.area, (failure, all) => {
+          const files = all
+            .filter(({ name }) => name !== without)
+            .map((file) => (emptied?.has(file.name) ? { ...file, size: 0 } : file));
+          answer(failure, { files });
+        });
       } else if (effect.type === "disk.read") {
         lastRead = effect.file;
         disk.read(
@@ -90,7 +109,10 @@ export async function verdictOn({ disk, without }: Trial, config: StorageConfig)
       },
       fact: resolve,
     });
-    storage.recover();
+
+    // Like an observer, a command has acknowledged nothing, so it may end before the limit.
+    if (limit === null) storage.recover();
+    else storage.truncate(limit, { observes: true });
   });
 
   const failure = fact.type === "STORAGE_FAILED" ? fact : null;

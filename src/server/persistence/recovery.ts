@@ -386,8 +386,9 @@ export class Recovery {
   }
 
   *#loadSnapshot(file: SnapshotFile): Job<RecoveryEvent> {
-    const { database, disk } = this.#options;
-    const verdict = yield* loadSnapshot(disk, file, database);
+    const { config, database, disk } = this.#options;
+    const load = config.withoutTree ? inspectSnapshot : loadSnapshot;
+    const verdict = yield* load(disk, file, database);
     if (verdict.type === "unusable") return this.#skipSnapshot(file, verdict.reason);
 
     // A snapshot is fuzzy: it may contain parts of the txns that were applied while it was written,
@@ -500,7 +501,7 @@ export class Recovery {
     const { mark, logger } = this.#options;
     if (this.#mustReach !== NO_ZXID || mark.zxid <= lastZxid) return [];
 
-    if (lastZxid > 0) {
+    if (lastZxid > 0 && this.#truncateTo === null) {
       const message =
         `These files are a copy that ends at ${formatZxid(lastZxid)}. The original continued to ` +
         `at least ${formatZxid(mark.zxid)}, so later writes are missing here, as in any backup.`;

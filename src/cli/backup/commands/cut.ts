@@ -115,13 +115,15 @@ async function showDamage(
     return 1;
   }
 
-  for (const { level, message } of verdict.warnings) {
-    if (level === "error") stdout.print(`${message}\n`);
-  }
+  for (const { message } of verdict.warnings) stdout.print(`${withRealPaths(message, paths)}\n`);
   const end = config.epochFiles
     ? ` The history is complete up to ${formatZxid(verdict.reach)}.`
     : "";
-  stdout.print(`No corruption was found.${end}\n`);
+  const isCorrupt = verdict.warnings.some(
+    ({ level, data }) => level === "error" || data?.["code"] === "SNAPSHOT_SKIPPED",
+  );
+  const summary = isCorrupt ? "No cut is needed." : "No corruption was found.";
+  stdout.print(`${summary}${end}\n`);
   return 0;
 }
 
