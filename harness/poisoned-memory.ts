@@ -94,7 +94,7 @@ const MAX_LATE_MS = 5;
 export function poisonedMemory(clock: VirtualClock, random: Random, late: boolean): MemoryRules {
   slabPool.poison = POISON;
 
-  // No host trims the pool here, so earlier runs would leave it no room to retain slabs.
+  // Earlier runs would leave the pool no room to retain slabs.
   slabPool.clear();
 
   return {

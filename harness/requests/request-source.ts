@@ -13,6 +13,7 @@ import type { Acl, SessionId, Zxid } from "../../spec/vocabulary.ts";
 import { FEATURE_FLAGS_PATH } from "../../src/common/protocol/keeper.ts";
 import type { MultiOp } from "../../src/common/protocol/multi.ts";
 import { CreateFlags, OpCode } from "../../src/common/protocol/opcodes.ts";
+import { DEFAULTS } from "../../src/server/config/keys/config-keys.ts";
 import { Random } from "../../src/testing/random.ts";
 import { SUPER_LOGIN } from "../processes/super-user.ts";
 import type { Op, Request } from "../wire/messages.ts";
@@ -71,6 +72,9 @@ const INVALID_ENDS = ["/", "/.", "/..", "\u0001", "\0"];
 
 /** Sizes of values in the mix "large", in bytes. */
 const LARGE_SIZES = [255, 256, 1000, 4096, 8100, 8193, 12_000, 20_000, 70_000];
+
+/** A few values have up to this size. A request with the largest ones is just too long. */
+const MAX_VALUE_BYTES = DEFAULTS.juteMaxBuffer;
 
 const SEQUENTIAL_FLAGS: readonly number[] = [
   CreateFlags.persistentSequential,
@@ -650,6 +654,9 @@ export class RequestSource {
       return this.#text(fittingBytes + random.below(2));
     }
 
+    if (this.#mix === "large" && random.chance(0.01)) {
+      return this.#text(MAX_VALUE_BYTES - random.below(random.pick([200, MAX_VALUE_BYTES])));
+    }
     if (this.#mix === "large" && random.chance(0.3)) {
       return this.#text(random.pick(LARGE_SIZES) + random.pick([0, random.below(99)]));
     }

@@ -45,8 +45,8 @@ export async function shrink(
 
     // fast-check gets the whole list as an example that is known to fail, and shrinks it.
     // Without its default plugins, it does not report that failure.
-    for (const key of ["endings", "thresholds", "steps", "features"] as const) {
-      const whole: unknown[] = [...smallest[key]];
+    for (const key of ["endings", "settings", "thresholds", "steps", "features"] as const) {
+      const whole: unknown[] = [...(smallest[key] ?? [])];
       const property = fc.property(
         fc.subarray(whole),
         async (part) => part !== whole && (await passes({ [key]: part })),

@@ -18,6 +18,7 @@ import type { Recorder } from "../../linearizability/recording/recorder.ts";
 import { peerStates } from "../../spec/peer/peer.machine.ts";
 import type { ServerId } from "../../spec/vocabulary.ts";
 import type { ClientRuntime } from "../../src/client/io.ts";
+import { slabPool } from "../../src/common/io/slab.ts";
 import { parseConfig, type ServerConfig, withMyId } from "../../src/server/config/config.ts";
 import type { Server } from "../../src/server/server.ts";
 import { clientRuntime } from "../../src/testing/host/client-runtime.ts";
@@ -31,6 +32,7 @@ import type { VirtualTime } from "./virtual-time.ts";
 
 /** How often the cluster checks whether it is quiet. */
 const POLL_MS = 20;
+const TRIM_AFTER_MS = [1, 3, 10, 30, 100];
 
 export interface SimulatedClusterOptions {
   readonly seed: number;
@@ -146,6 +148,7 @@ export class SimulatedCluster implements Testbed {
     };
 
     this.#watchQuiet();
+    this.#keepTrimming(Random.of(seed, "trim"));
   }
 
   /**
@@ -380,6 +383,12 @@ export class SimulatedCluster implements Testbed {
     }
 
     time.clock.after(POLL_MS, () => this.#watchQuiet());
+  }
+
+  /** The real host gives up spare memory every few seconds. A run is short, so it does so sooner. */
+  #keepTrimming(random: Random): void {
+    slabPool.trim();
+    this.time.clock.after(random.pick(TRIM_AFTER_MS), () => this.#keepTrimming(random));
   }
 
   /** The server that this one learns from, if both run and nothing delays the packets to it. */

@@ -30,6 +30,9 @@ const FIXED_XIDS: Readonly<Record<number, number>> = {
 /** Further requests are dropped while this many wait for a connection. */
 const MAX_UNSENT = 200;
 
+/** Like an application with a time limit, a client does not wait out a very long timeout. */
+const MAX_WAIT_MS = 7000;
+
 interface Link {
   readonly stream: Stream;
   readonly raw: RawClient;
@@ -353,7 +356,8 @@ export class WireClient {
 
     const waitsLong = this.#habits.givesUpLate && link.phase === "served";
     const maxSilenceMs = this.#timeoutMs * (waitsLong ? 3 : 2 / 3);
-    if (this.#nowMs - link.receivedMs > maxSilenceMs) {
+    const waitedMs = this.isIdle ? 0 : this.#nowMs - Math.max(link.sentMs, link.receivedMs);
+    if (this.#nowMs - link.receivedMs > maxSilenceMs || waitedMs > MAX_WAIT_MS) {
       this.#failures += 2;
       this.move({ closesAtOnce: true });
     } else if (link.phase !== "connecting" && link.phase !== "greeted") {
