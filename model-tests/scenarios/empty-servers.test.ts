@@ -194,37 +194,78 @@ test("a server that has missed a reconfig names the voters that its leader waits
   await ensemble.until(() => ensemble.serving().length === 3, 15_000);
 });
 
-test("a restored server is not called empty, and the command does not let it lead", async () => {
-  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
-  const restored = absent[0]!;
-  const backup = directoryOn(restored.disk);
-  const { database } = await backup.treeAt(null);
-  const zxid = firstZxidAfter(await backup.lastZxid());
-  wipe(restored);
-  await writeNewDirectory({
-    database,
-    subtree: "/",
-    zxid,
-    ensembleId: null,
-    target: directoryOn(restored.disk),
-    environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
-  });
+test.for([false, true])(
+  "a candidate that has missed a reconfig is told to learn of it (with an empty server: %s)",
+  async (hasEmpty) => {
+    const config = "preAllocSize=64\nreconfigEnabled=true\nskipACL=yes";
+    const ensemble = new ScenarioEnsemble({ seed: 1, servers: 5, listed: 3, config });
+    for (const server of ensemble.servers) server.start();
+    await ensemble.until(() => ensemble.serving().length === 5, 10_000);
 
-  for (const server of [behind, ...emptied]) server.start();
-  await ensemble.run(1000);
-  restored.start();
-  await ensemble.run(5000);
+    const behind = ensemble.server(1);
+    stop(behind);
+    const joining = [4, 5].map((id) => `server.${id}=s${id}:2888:3888;2181`);
+    await ensemble.run(3000);
+    await ensemble.get(ensemble.client().reconfig({ joining }));
+    await write(ensemble, "/late");
+    await ensemble.run(1000);
+    stop(...ensemble.servers.slice(1));
+    wipe(ensemble.server(2));
+    ensemble.relist(2, [1, 2, 3, 4, 5]);
 
-  const who =
-    `Empty: server ${emptied[0]!.id}. ` + `Restored or formerly standalone: server ${restored.id}.`;
-  for (const server of ensemble.servers) expect(troublesOf(server)).toContain(who);
-  for (const server of [behind, restored]) {
-    expect(troublesOf(server)).toContain(`run force-new-ensemble on server ${emptied[0]!.id},`);
-  }
+    const present = (hasEmpty ? [1, 2, 4, 5] : [1, 4, 5]).map((id) => ensemble.server(id));
+    for (const server of present) server.start();
+    await ensemble.run(5000);
+    expect(troublesOf(behind)).toContain("Server 1 has missed a reconfig");
+    expect(present.map(troublesOf).join()).not.toContain("force-new-ensemble");
 
-  await runPrintedCommand(emptied[0]!);
-  await ensemble.until(() => behind.server!.view.mode() === "leader", 15_000);
-});
+    stop(behind);
+    ensemble.relist(1, [1, 2, 3, 4, 5]);
+    behind.start();
+    await ensemble.until(() => ensemble.serving().length === present.length, 15_000);
+    const zk = ensemble.client({ servers: `${behind.name}:2181` });
+    expect(await ensemble.get(zk.exists("/late"))).not.toBeNull();
+  },
+);
+
+test.for(SEEDS)(
+  "a restored and an empty server do not replace the data of a third (seed %i)",
+  async (seed) => {
+    const { ensemble, behind, emptied, absent } = await afterOutage(seed, 3);
+    const restored = absent[0]!;
+    const backup = directoryOn(restored.disk);
+    const { database } = await backup.treeAt(null);
+    const zxid = firstZxidAfter(await backup.lastZxid());
+    wipe(restored);
+    await writeNewDirectory({
+      database,
+      subtree: "/",
+      zxid,
+      ensembleId: null,
+      target: directoryOn(restored.disk),
+      environment: { monotonicMs: () => 0, wallMs: () => 0, random: () => 0 },
+    });
+
+    for (const server of ensemble.random.shuffled(ensemble.servers)) {
+      server.start();
+      await ensemble.run(1000);
+    }
+    await expectNobodyToServe(ensemble);
+
+    const who = `Empty: server ${emptied[0]!.id}. Restored or formerly standalone: server ${restored.id}.`;
+    for (const server of ensemble.servers) expect(troublesOf(server)).toContain(who);
+    for (const server of [restored, ...emptied]) {
+      expect(troublesOf(server)).toContain(`run force-new-ensemble on server ${behind.id},`);
+    }
+
+    expect(troublesOf(behind)).toMatch(/: zoetrope force-new-ensemble zoo\.cfg$/);
+    stop(behind);
+    await expectNobodyToServe(ensemble);
+    await forgetVoters(directoryOn(behind.disk), { hasOtherVoters: true });
+    behind.start();
+    await ensemble.until(() => behind.server!.view.mode() === "leader", 60_000);
+  },
+);
 
 test("with db.autocreate=false, the empty servers name the command until a quorum votes", async () => {
   const config = "preAllocSize=64\ndb.autocreate=false";

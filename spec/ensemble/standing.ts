@@ -28,7 +28,7 @@ export const WORTH: Readonly<Record<Standing, Worth>> = {
   declaredNew: { votesFor: "anybody", history: "none", waives: "a part" },
   forced: { votesFor: "anybody", history: "own", waives: "all" },
   ranAlone: { votesFor: "anybody", history: "own", waives: "all, if it leads" },
-  restored: { votesFor: "own history", history: "own", waives: "all, if it leads" },
+  restored: { votesFor: "own history", history: "own", waives: "nothing" },
   onlyVoter: { votesFor: "anybody", history: "witness", waives: "nothing" },
   unconfirmed: { votesFor: "anybody", history: "witness", waives: "nothing" },
   member: { votesFor: "anybody", history: "witness", waives: "nothing" },

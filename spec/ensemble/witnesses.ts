@@ -30,12 +30,18 @@ export function hasWitnesses(
   const waivers = Object.values(present).map((standing) => WORTH[standing].waives);
   if (waivers.includes("all") || worthOf(leader).waives === "all, if it leads") return true;
 
+  // A restore begins a history of its own, whose witnesses are the restored servers.
+  const isRestore = present[leader] === "restored";
+  const isMember = (id: ServerId) => worthOf(id).history === "witness";
+  const isWitness = (id: ServerId) => (isRestore ? present[id] === "restored" : isMember(id));
+
   return pastVoters.every(({ quorum, isUsed }) => {
-    if (!isQuorum(quorum, (id) => worthOf(id).history !== "witness")) return true;
+    if (!isQuorum(quorum, (id) => !isWitness(id))) return true;
 
     // A new ensemble has no witnesses. It is known by two conditions: no voter is absent, and none
     // shows that it has served. A follower that did would have a more recent history.
     const isComplete = quorum.voters.every((id) => worthOf(id).votesFor !== "nobody");
+    if (isRestore) return isComplete && !quorum.voters.some(isMember);
     if (!waivers.includes("a part")) return isComplete && !isUsed;
 
     // A witness shows that an epoch has begun, in which an absent voter may have logged txns.

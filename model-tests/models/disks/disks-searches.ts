@@ -41,7 +41,7 @@ interface State {
   /** Whether a tree without an acknowledged write was served after the last step. */
   readonly servedLess: boolean;
 
-  /** Whether the last step has left a quorum of servers that are restored or empty. */
+  /** Whether the operator has asked for the backup: see `isRestore`. */
   readonly isRolledBack: boolean;
 }
 
@@ -52,6 +52,13 @@ const having = (hosts: readonly Host[], ...kinds: Content["kind"][]): Host[] =>
 
 const votersIn = ({ hosts }: State): Host[] => hosts.filter(({ runs }) => runs === "as a voter");
 
+/** Whether a quorum of the servers is restored, or one of them is and all others are empty. */
+function isRestore(hosts: readonly Host[]): boolean {
+  const restored = having(hosts, "restored");
+  const isComplete = having(hosts, "restored", "empty").length === IDS.length;
+  return isQuorum(restored) || (restored.length > 0 && isComplete);
+}
+
 /** Whether the rule lets the running voters serve. It is stated here without production's code. */
 function mayServe(state: State): boolean {
   const voters = votersIn(state);
@@ -59,7 +66,9 @@ function mayServe(state: State): boolean {
   if (members.length > 0) return isQuorum(members);
 
   const isNew = having(voters, "empty").length === IDS.length;
-  return isNew || (isQuorum(voters) && having(voters, "standalone", "restored").length > 0);
+  return (
+    isNew || isRestore(voters) || (isQuorum(voters) && having(voters, "standalone").length > 0)
+  );
 }
 
 /** A restored server and a member do not vote for each other, so they elect nobody. */
@@ -145,9 +154,7 @@ async function disksModel(bounds: DisksBounds): Promise<Model<State>> {
 
   const stateAfter = (steps: readonly Step[]): State => {
     const site = siteAfter(bounds, steps, restored);
-    const before = site.hosts;
-    const isRolledBack =
-      having(before, "restored").length > 0 && isQuorum(having(before, "restored", "empty"));
+    const isRolledBack = isRestore(site.hosts);
 
     site.settle();
     const { hosts, acknowledged, fewestServed } = site;

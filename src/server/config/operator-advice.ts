@@ -253,6 +253,16 @@ const REASONS_TO_WAIT = {
     "which does not check that. So this empty server does not count for its quorum.",
 } as const;
 
+/** For a wait in which the only candidate has missed a reconfig that the servers `ahead` know. */
+export function explainMissedReconfig(candidate: ServerId, ahead: readonly ServerId[]): string {
+  return (
+    `Server ${candidate} has missed a reconfig, so it does not vote for server ` +
+    `${ahead.join(", ")}, which may have later writes. Start the other members. Or replace the ` +
+    `server lines in the configuration of server ${candidate} by those of server ${ahead[0]}, ` +
+    "and restart it."
+  );
+}
+
 /** The voters for which an ensemble waits, and why. */
 export interface WaitForData {
   readonly absent: readonly ServerId[];

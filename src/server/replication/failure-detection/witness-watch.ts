@@ -6,10 +6,14 @@ import { type Standing, standingShownBy, WORTH } from "../../../../spec/ensemble
 import { lacksWitnesses } from "../../../../spec/peer/setup.ts";
 import { isQuorum, type QuorumConfig, votersOf } from "../../../../spec/quorum.ts";
 import type { LocalStatus } from "../../../../spec/suspicion/cluster-view.ts";
-import type { ServerId, Vote } from "../../../../spec/vocabulary.ts";
-import type { Environment, Logger } from "../../../common/io/environment.ts";
+import { counterOf, type ServerId, type Vote, type Zxid } from "../../../../spec/vocabulary.ts";
+import type { Environment, Logger, LogMessage } from "../../../common/io/environment.ts";
 import type { ServerConfig } from "../../config/config.ts";
-import { explainWait, type WaitForData } from "../../config/operator-advice.ts";
+import {
+  explainMissedReconfig,
+  explainWait,
+  type WaitForData,
+} from "../../config/operator-advice.ts";
 import type { EnsembleMembership } from "../membership/ensemble-membership.ts";
 import type { OwnStanding } from "../services/own-standing.ts";
 import type { PeerChart } from "../services/peer-chart.ts";
@@ -20,7 +24,7 @@ export interface WitnessWatchOptions {
   readonly logger: Logger;
   readonly peer: PeerChart;
   readonly standing: Pick<OwnStanding, "current">;
-  readonly membership: Pick<EnsembleMembership, "quorum" | "peerQuorums">;
+  readonly membership: Pick<EnsembleMembership, "quorum" | "current" | "ofPeers">;
   reaches(id: ServerId): boolean;
 
   /** Whether this server has no leader that knows of its election. */
@@ -54,41 +58,68 @@ export class WitnessWatch {
 
   /** For the operator: the message about the present wait, if there is one. */
   get troubles(): string[] {
-    const wait = this.#lastingWait;
-    return wait === null ? [] : [explainWait(wait, this.#options.config)];
+    const report = this.#lastingReport;
+    return report === null ? [] : [report.message];
   }
 
   /** Called every half tick. */
   tick(): void {
-    const { config, environment, logger, peer } = this.#options;
-    this.#sinceMs = this.#wait === null ? null : (this.#sinceMs ?? environment.monotonicMs());
+    const { environment, logger, peer } = this.#options;
+    this.#sinceMs = this.#report === null ? null : (this.#sinceMs ?? environment.monotonicMs());
     if (peer.hasTag("established")) this.#logged = null;
 
-    const wait = this.#lastingWait;
-    if (wait === null) return;
+    const report = this.#lastingReport;
+    if (report === null || report.message === this.#logged) return;
 
-    const message = explainWait(wait, config);
-    if (message === this.#logged) return;
-    this.#logged = message;
-
-    // The servers of a new ensemble may well start one after the other.
-    const level = wait.cause === "new ensemble" ? "warn" : "error";
-    logger({ level, message, data: { code: "EMPTY_SERVER" } });
+    this.#logged = report.message;
+    logger(report);
   }
 
-  get #lastingWait(): WaitForData | null {
+  get #lastingReport(): LogMessage | null {
     const nowMs = this.#options.environment.monotonicMs();
-    return nowMs - (this.#sinceMs ?? nowMs) < REPORT_AFTER_MS ? null : this.#wait;
+    return nowMs - (this.#sinceMs ?? nowMs) < REPORT_AFTER_MS ? null : this.#report;
   }
 
-  get #wait(): WaitForData | null {
-    const { peer, isLooking } = this.#options;
-    if (peer.matches("leading.discovery")) return this.#ownWait();
-
+  get #report(): LogMessage | null {
+    const { config, peer, isLooking } = this.#options;
+    const leads = peer.matches("leading.discovery");
     const awaitsLeader =
       peer.matches("following.discovery.awaitingLeaderInfo") ||
       peer.matches("following.synchronization.awaitingPlan");
-    return isLooking() || awaitsLeader ? this.#waitAsSeenFromHere() : null;
+    if (!leads && !awaitsLeader && !isLooking()) return null;
+
+    // No command is named then, because it would give up the writes of servers that are running.
+    const ahead = this.#aheadOfCandidate();
+    if (ahead.length > 0) {
+      const message = explainMissedReconfig(this.#candidate, ahead);
+      return { level: "warn", message, data: { code: "MISSED_RECONFIG" } };
+    }
+
+    const wait = this.#waitOfRivals() ?? (leads ? this.#ownWait() : this.#waitAsSeenFromHere());
+    if (wait === null) return null;
+
+    // The servers of a new ensemble may well start one after the other.
+    const level = wait.cause === "new ensemble" ? "warn" : "error";
+    return { level, message: explainWait(wait, config), data: { code: "EMPTY_SERVER" } };
+  }
+
+  get #candidate(): ServerId {
+    return this.#options.vote()?.leader ?? this.#options.config.serverId;
+  }
+
+  /** The present servers that know of a reconfig that the candidate's history lacks. */
+  #aheadOfCandidate(): ServerId[] {
+    const { config, membership, vote } = this.#options;
+    const history = vote();
+    if (history === null || standingShownBy(history) !== "member") return [];
+
+    const versionOf = (id: ServerId) => (membership.ofPeers.get(id) ?? membership.current).version;
+
+    // The version of a reconfig is its zxid. One with the counter 0 is a copy of a file.
+    const isLater = (version: number) => version > history.zxid && counterOf(version as Zxid) > 0;
+    return [config.serverId, ...membership.ofPeers.keys()]
+      .filter((id) => this.#standingOf(id) !== null && isLater(versionOf(id)))
+      .sort((one, other) => one - other);
   }
 
   #ownWait(): WaitForData | null {
@@ -97,7 +128,23 @@ export class WitnessWatch {
 
     const { self, pastVoters, standings } = context;
     const voters = [...new Set(pastVoters.flatMap(({ quorum }) => quorum.voters))];
-    return sparingMembers(waitAmong(voters, (id) => standings[id] ?? null, [self]));
+    return waitAmong(voters, (id) => standings[id] ?? null, [self]);
+  }
+
+  /**
+   * Members and restored servers do not join each other, and both lack witnesses. The command is
+   * for the members: on an empty server, it could let a restored one lead instead.
+   */
+  #waitOfRivals(): WaitForData | null {
+    const { quorum } = this.#options.membership;
+    const standingOf: StandingOf = (id) => this.#standingOf(id);
+    const isMember = (id: ServerId) => WORTH[standingOf(id) ?? "lost"].history === "witness";
+    const members = quorum.voters.filter(isMember);
+    const wait = waitAmong(quorum.voters, standingOf, members);
+
+    const areRivals = members.length > 0 && wait.restored.length > 0;
+    const mayElectMember = isQuorum(quorum, (id) => isMember(id) || wait.empty.includes(id));
+    return areRivals && mayElectMember && isQuorum(quorum, (id) => !isMember(id)) ? wait : null;
   }
 
   /**
@@ -105,10 +152,10 @@ export class WitnessWatch {
    * their candidate's quorum rule: their own may lack a reconfig, or the voters before an edit.
    */
   #waitAsSeenFromHere(): WaitForData | null {
-    const { config, membership, peer, standing, isLooking, vote } = this.#options;
+    const { config, membership, peer, standing, isLooking } = this.#options;
     const self = config.serverId;
-    const candidate = vote()?.leader ?? self;
-    const rule = membership.peerQuorums.get(candidate) ?? membership.quorum;
+    const candidate = this.#candidate;
+    const rule = membership.ofPeers.get(candidate)?.quorum ?? membership.quorum;
     const { also = [], ...current } = rule;
     const voters = votersOf(rule);
     const standingOf: StandingOf = (id) => this.#standingOf(id);
@@ -134,7 +181,7 @@ export class WitnessWatch {
 
     // The command changes the standing of neither a restored nor a corrupt server.
     const canWaive = WORTH[standing.current].votesFor === "anybody";
-    const wait = sparingMembers(waitAmong(voters, standingOf, [canWaive ? self : candidate]));
+    const wait = waitAmong(voters, standingOf, [canWaive ? self : candidate]);
     const isNoWitness = (id: ServerId) => WORTH[standingOf(id) ?? "lost"].history !== "witness";
     if ([current, ...also].some((quorum) => isQuorum(quorum, isNoWitness))) return wait;
 
@@ -171,10 +218,4 @@ function waitAmong(
   const restored = having("restored", "ranAlone");
   const cause = absent.length + empty.length === voters.length ? "new ensemble" : "lost writes";
   return { absent, empty, restored, cause, commandOn };
-}
-
-/** While a member is stopped for the command, the empty servers could elect a restored one. */
-function sparingMembers(wait: WaitForData): WaitForData {
-  const { empty, restored } = wait;
-  return restored.length > 0 && empty.length > 0 ? { ...wait, commandOn: empty } : wait;
 }

@@ -46,8 +46,11 @@ export interface ConfigurationHistory {
 export class EnsembleMembership {
   readonly addresses = new AddressBook(() => this.#current);
 
-  /** The whole quorum rule in each peer's last vote, if its configurations are not ours. */
-  readonly peerQuorums = new Map<ServerId, QuorumConfig>();
+  /** The whole quorum rule and the version in each peer's last vote, if they are not ours. */
+  readonly ofPeers = new Map<
+    ServerId,
+    { readonly quorum: QuorumConfig; readonly version: number }
+  >();
 
   /** The configuration in force, with its own quorum rule and its text. */
   #current: Membership;

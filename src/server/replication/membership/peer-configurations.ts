@@ -45,7 +45,7 @@ export class PeerConfigurations {
     const ours = this.#membership.text;
     if (text === null || text === "" || text === ours) {
       this.#latest.delete(from);
-      this.#membership.peerQuorums.delete(from);
+      this.#membership.ofPeers.delete(from);
       return null;
     }
 
@@ -70,7 +70,7 @@ export class PeerConfigurations {
   }
 
   #compare(from: ServerId, text: string): QuorumConfig | null {
-    const { current, addresses, peerQuorums } = this.#membership;
+    const { current, addresses, ofPeers } = this.#membership;
 
     const theirs = text.length > MAX_CONFIGURATION_CHARACTERS ? null : parseMembership(text);
     if (theirs === null) {
@@ -94,7 +94,8 @@ export class PeerConfigurations {
     }
 
     const quorum = quorumOf(theirs);
-    peerQuorums.set(from, { ...quorum, also: additionalConfigurationsIn(text) });
+    const also = additionalConfigurationsIn(text);
+    ofPeers.set(from, { quorum: { ...quorum, also }, version: theirs.version });
     return JSON.stringify(quorum) === JSON.stringify(quorumOf(current)) ? null : quorum;
   }
 }

@@ -267,9 +267,10 @@ function overtakenNotice({ leader, zxid }: Pick<Vote, "leader" | "zxid">): strin
 function restoredNotice(lastZxid: Zxid, config: ServerConfig): string {
   return (
     `This server has a restored history, at ${formatZxid(lastZxid)}. The ensemble continues from ` +
-    "it only if a majority of the servers is restored. If the other servers have a leader with " +
-    "their earlier data, this server takes that data instead, provided that the leader can show " +
-    "that it has all restored changes. Otherwise this server does not serve. To take the " +
-    `leader's data in any case, stop this server and run: ${commandFor(config, "rejoin")}`
+    "it only if a majority of the servers is restored, or all others are empty. If the other " +
+    "servers have a leader with their earlier data, this server takes that data instead, " +
+    "provided that the leader can show that it has all restored changes. Otherwise this server " +
+    "does not serve. To take the leader's data in any case, stop this server and run: " +
+    commandFor(config, "rejoin")
   );
 }
