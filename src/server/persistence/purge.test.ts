@@ -124,6 +124,20 @@ describe("a purge", () => {
     ]);
   });
 
+  test("keeps an intact snapshot and its logs if the newest ones have a bad byte", () => {
+    const server = aged();
+    for (const name of ["snapshot.28", "snapshot.32", "snapshot.3c"]) {
+      const bytes = Buffer.from(server.disk.files("snap").get(name)!);
+      bytes[100]! ^= 1;
+      server.disk.put("snap", name, bytes);
+    }
+
+    server.storage.purge();
+    server.settle();
+    expect(server.names("snap")).not.toContain("snapshot.14");
+    expect(server.restarted().treeState).toBe(server.treeState);
+  });
+
   test("reports failures and loses nothing", () => {
     const server = aged();
     server.disk.fault = (effect) => (effect.type === "disk.remove" ? { code: "EACCES" } : null);

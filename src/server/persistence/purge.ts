@@ -7,6 +7,7 @@ import type { DiskClient } from "./disk-client.ts";
 import { type LogFile, logsOf, type SnapshotFile, snapshotsOf } from "./file-names.ts";
 import { failureOf, type Job, list, remove } from "./job.ts";
 import { inspectSnapshot } from "./snapshot/snapshot-reader.ts";
+import { isSealed } from "./verify-file.ts";
 
 /** The names of the files to remove. */
 export interface PurgePlan {
@@ -36,13 +37,21 @@ export function* removeOldFiles(disk: DiskClient, retainCount: number, logger: L
   const snapshots = snapshotsOf(yield* list(disk, "snap"));
   const logs = logsOf(yield* list(disk, "log"));
 
+  // Reading a snapshot is expensive, so first see whether anything is old enough.
+  const atMost = planPurge(snapshots, snapshots, logs, retainCount);
+  if (atMost.snapshots.length + atMost.logs.length === 0) return;
+
   // An incomplete snapshot must not count, or the last usable one could be removed in its favour.
   const valid: SnapshotFile[] = [];
   for (const file of snapshots) {
     if (valid.length >= retainCount) break;
 
     const verdict = yield* inspectSnapshot(disk, file);
-    if (verdict.type === "whole") valid.push(file);
+    if (verdict.type !== "whole") continue;
+
+    // No recovery goes back past an intact snapshot, so only the oldest one that stays is verified.
+    const isOldest = valid.length === retainCount - 1;
+    if (!isOldest || (yield* isSealed(disk, file))) valid.push(file);
   }
 
   // Logs go first, then snapshots, each oldest first and one at a time. A snapshot from a leader is

@@ -20,6 +20,7 @@ import {
   cutCommand,
   forceNewEnsembleCommand,
   inspectCommand,
+  purgeCommand,
   restoreCommand,
 } from "./commands.ts";
 
@@ -32,6 +33,7 @@ const COMMANDS = {
   cut: cutCommand,
   force: forceNewEnsembleCommand,
   inspect: inspectCommand,
+  purge: purgeCommand,
   restore: restoreCommand,
 };
 
@@ -228,6 +230,7 @@ test.for([
     ["compare", "@server"],
     ["inspect"],
     ["cut"],
+    ["purge", "-n", "3"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toContain(`@server/version-2/${name} looks like a renamed`);
@@ -269,6 +272,7 @@ test.for([
     ["inspect", "--nodes"],
     ["inspect", "--node", "/a"],
     ["force"],
+    ["purge", "-n", "3"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toMatch(/@server\/version-2\/log\.10 is (corrupt|not a valid)/);

@@ -9,11 +9,13 @@ import type { Logger } from "../../../common/io/environment.ts";
 import { readText } from "../../../host/config/load-config.ts";
 import { checkLogDirectory } from "../../../host/disk/directory-marks.ts";
 import { type DiskDirs, diskDirs } from "../../../host/disk/disk.ts";
+import { refuseRenamedFiles } from "../../../host/disk/renamed-files.ts";
 import { withRealPaths } from "../../../server/config/operator-advice.ts";
 import { parseProperties } from "../../../server/config/properties.ts";
 import { removeOldFiles } from "../../../server/persistence/purge.ts";
+import { DEFAULT_STORAGE_CONFIG } from "../../../server/persistence/storage-facts.ts";
 import { commandLine, integer, type OptionsOf } from "../../command-line.ts";
-import { stdout } from "../../output.ts";
+import { stderr, stdout } from "../../output.ts";
 import { runJob } from "../disk-calls.ts";
 import { Refusal } from "../refusal.ts";
 import { openDirectory, pathsOf } from "./places.ts";
@@ -41,11 +43,20 @@ export async function purge(
 
   // The snapshots of one server do not tell which logs another one needs.
   if (isDirectory) checkLogDirectory(dirs, "Give the server's dataLogDir, and then its dataDir.");
+  refuseRenamedFiles(dirs);
 
   await using open = openDirectory(dirs);
+  const withPaths = (text: string): string => withRealPaths(text, pathsOf(config, dirs));
+
+  // If a server cannot start from these files, the older ones may be all that can be restored.
+  const settings = { ...DEFAULT_STORAGE_CONFIG, withoutTree: true };
+  const { failure, warnings } = await open.directory.recover({}, settings);
+  for (const { message } of warnings) stderr.print(`${withPaths(message)}\n`);
+  if (failure !== null) throw new Refusal(`Nothing was removed. ${withPaths(failure.message)}`);
+
   const printFiles: Logger = ({ data }) => {
     for (const file of String(data?.["files"]).split(",")) {
-      stdout.print(`Removing ${withRealPaths(file, pathsOf(config, dirs))}\n`);
+      stdout.print(`Removing ${withPaths(file)}\n`);
     }
   };
   await runJob(removeOldFiles(open.directory.disk, count, printFiles));
