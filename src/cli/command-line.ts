@@ -57,8 +57,20 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
   command: Command<Args, Options>,
   main: NoInfer<Main<Args, Options>>,
 ): Runnable {
+  // commander would let a second value replace the first.
+  const given = new Set<Option>();
+  for (const option of command.options.filter(takesOneValue)) {
+    command.on(`option:${option.name()}`, () => {
+      if (given.has(option)) {
+        throw new UsageError(`Option '${option.flags}' can be given only once.\nSee --help.`);
+      }
+      given.add(option);
+    });
+  }
+
   return async (args) => {
     try {
+      given.clear();
       refuseOptionAsValue(command.options, args);
       command.parse(args, { from: "user" });
       return await main(...command.processedArgs, command.opts());
@@ -71,6 +83,12 @@ export function runnable<Args extends unknown[], Options extends OptionValues>(
       return EXIT_CODE_OF_MISUSE;
     }
   };
+}
+
+/** An option collects its values if it is variadic, or if its own parser takes the earlier ones. */
+function takesOneValue({ required, optional, variadic, parseArg, argChoices }: Option): boolean {
+  const collects = variadic || (argChoices === undefined && parseArg?.length === 2);
+  return (required || optional) && !collects;
 }
 
 /**

@@ -330,13 +330,16 @@ test("a backup copies a snapshot that no txn follows yet", async () => {
 test.for([
   ["restore", "@server", "--to", "@a", "--to", "@b"],
   ["restore", "@server", "--to", "@a", "--only", "/a", "--only", "/zookeeper"],
+  ["restore", "@server", "--to", "@a", "--at", "0x3", "--at=0x6"],
+  ["restore", "@server", "--to", "@a", "--counters", "skip", "--counters", "raise"],
+  ["purge", "@server", "-n", "9", "--count", "3"],
   ["inspect", "@server", "--txns", "--nodes"],
   ["inspect", "@server", "--txns", "--node", "/a"],
   ["inspect", "@server/version-2/log.1", "--nodes"],
   ["inspect", "@server/version-2/snapshot.f", "--txns"],
   ["compare", "@server/version-2/snapshot.f", "@server/version-2/snapshot.f", "--at", "0x3"],
 ] as const)("%s does not skip an option: %#", async ([command, ...args]) => {
-  expect(await run(command, ...args)).toMatch(/once for each|only one of|only for a whole/);
+  expect(await run(command, ...args)).toMatch(/only once|only one of|only for a whole/);
 });
 
 test("a command that does without a corrupt snapshot says so", async () => {

@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { Option } from "@commander-js/extra-typings";
 import { formatZxid, type Zxid } from "../../../../spec/vocabulary.ts";
 import { connect } from "../../../client/connect.ts";
 import { pathProblem } from "../../../client/operations.ts";
@@ -38,20 +38,18 @@ export const restoreCommandLine = commandLine(
     "create a data directory for a new ensemble; do this for each of its servers, " +
       "then start them. (A single member needs no restore: it gets the data of the others.) " +
       "All sessions end, and their ephemeral nodes are removed",
-    onlyOnce,
   )
   .option(
     "--into <host:port,…>",
     "connect to a running ensemble as a client, and write the nodes into it. The versions of " +
       "nodes are not restored. Existing sessions and ephemeral nodes stay",
-    onlyOnce,
   )
   .option(
     "--at <moment>",
     "restore the tree as it was at this time (2026-12-18T09:30:00Z) or zxid " +
       "(0x500000012); default: the newest",
   )
-  .option("--only <path>", "restore only this node and everything below it", onlyOnce)
+  .option("--only <path>", "restore only this node and everything below it")
   .optionsGroup("With --to:")
   .option(
     "--epoch <n>",
@@ -85,12 +83,6 @@ export const restoreCommandLine = commandLine(
     "--client-configuration <file>",
     "a file with settings for TLS, SASL and jute.maxbuffer, in the format of zkCli.sh",
   );
-
-/** A second value would replace the first, which would then not be restored. */
-function onlyOnce(value: string, earlier: string | undefined): string {
-  if (earlier !== undefined) throw new InvalidArgumentError("Run the command once for each value.");
-  return value;
-}
 
 type Options = OptionsOf<typeof restoreCommandLine>;
 
