@@ -4,7 +4,7 @@ import { directoryOfRunningServer } from "../../../harness/in-memory/data-direct
 import type { Zxid } from "../../../spec/vocabulary.ts";
 import { connect } from "../../client/connect.ts";
 import { TestEnsemble } from "../../testing/ensemble.ts";
-import { applyChanges, compareWithLive } from "./live-restore.ts";
+import { applyChanges, compareWithLive, skipsQuotas } from "./live-restore.ts";
 
 const READ_ONLY = [{ perms: 1, scheme: "world", id: "anyone" }];
 
@@ -104,17 +104,53 @@ test("a node that is created after the comparison is not deleted", async () => {
   expect(Object.keys(await ensemble.tree())).toEqual(["/a", "/a/c", "/a/c/late", "/a/late"]);
 });
 
-test("a deleted quota is restored if it is named", async () => {
-  const quota = "/zookeeper/quota/a";
-  const nodes = { "/a": "", [`${quota}/zookeeper_limits`]: "count=5,bytes=-1" };
+test.for(["/", "/a", "/zookeeper", "/zookeeper/quota", "/zookeeper/quota/a"])(
+  "a restore of %s brings back the quotas",
+  async (top) => {
+    const quota = "/zookeeper/quota/a/b";
+    await using ensemble = await TestEnsemble.start({
+      tree: {
+        "/a/b": "12",
+        "/a/c": "",
+        [`${quota}/zookeeper_limits`]: "count=5,bytes=-1",
+        [`${quota}/zookeeper_stats`]: "",
+      },
+    });
+    await using zk = connect(ensemble.connectString);
+    const disk = ensemble.snapshot().disks[0]!;
+    const { tree } = (await directoryOfRunningServer(disk).treeAt(null)).database;
+    const textOf = async (name: string) => String((await zk.getData(`${quota}/${name}`)).data);
+
+    const restore = async () => {
+      await applyChanges(await compareWithLive(tree, top, zk), tree, zk);
+      expect(await textOf("zookeeper_limits")).toBe("count=5,bytes=-1");
+      expect(await textOf("zookeeper_stats")).toBe("count=1,bytes=2");
+      expect(await zk.getChildren("/zookeeper/quota/a")).toEqual(["b"]);
+    };
+
+    await zk.deleteAll("/zookeeper/quota/a");
+    await restore();
+
+    await zk.setData(`${quota}/zookeeper_limits`, "count=9,bytes=-1");
+    await zk.create("/zookeeper/quota/a/c/zookeeper_limits", "count=1", { parents: true });
+    await restore();
+  },
+);
+
+test("what a client cannot restore is reported", async () => {
+  const nodes = { "/a": "", "/copy": "", "/zookeeper/quota/a/zookeeper_limits": "count=5" };
   await using ensemble = await TestEnsemble.start({ tree: nodes });
   await using zk = connect(ensemble.connectString);
+  await using chrooted = connect(`${ensemble.connectString}/copy`);
   const disk = ensemble.snapshot().disks[0]!;
   const { tree } = (await directoryOfRunningServer(disk).treeAt(null)).database;
-  await zk.deleteAll(quota);
 
-  await applyChanges(await compareWithLive(tree, quota, zk), tree, zk);
-  expect(await zk.getChildren(quota)).toEqual(["zookeeper_limits"]);
+  await expect(compareWithLive(tree, "/zookeeper/config", zk)).rejects.toThrow("reconfig");
+  expect(skipsQuotas(tree, "/a", zk)).toBe(false);
+  expect(skipsQuotas(tree, "/a", chrooted)).toBe(true);
+
+  await applyChanges(await compareWithLive(tree, "/a", chrooted), tree, chrooted);
+  expect(await zk.getChildren("/copy")).toEqual(["a"]);
 });
 
 test("values that only just fitted their requests are restored", async () => {

@@ -1,8 +1,8 @@
 /**
  * Restores nodes from an earlier state in a running ensemble through the client protocol: data,
- * ACLs, containers, TTLs, and the counters for sequential nodes. Versions, zxids and times cannot
- * be set by a client and start anew. Ephemeral nodes belong to sessions and are not changed on
- * either side.
+ * ACLs, containers, TTLs, quotas, and the counters for sequential nodes. Versions, zxids and times
+ * cannot be set by a client and start anew. Ephemeral nodes belong to sessions and are not changed
+ * on either side.
  *
  * The first step compares both trees, so an interrupted restore can simply be repeated.
  */
@@ -22,7 +22,9 @@ import type { ZooKeeper } from "../../client/zookeeper.ts";
 import { parentOf } from "../../common/protocol/path.ts";
 import type { DataTree } from "../../server/tree/data-tree.ts";
 import { nodesBelow } from "../../server/tree/data-tree.ts";
+import { CONFIG_PATH } from "../../server/tree/database.ts";
 import { MAX_TTL_MS } from "../../server/tree/ephemeral-owner.ts";
+import { QUOTA_PATH, STATS_NAME } from "../../server/tree/quota.ts";
 import type { Znode } from "../../server/tree/store/znode-records.ts";
 import { isSameAcl, isWithin } from "./compare.ts";
 import { Refusal } from "./refusal.ts";
@@ -64,10 +66,11 @@ interface LiveNode {
 }
 
 /**
- * Determines the changes that restore `top` and everything below it to the state in the tree,
- * without executing them.
+ * Determines the changes that restore `top`, everything below it and their quotas to the state in
+ * the tree, without executing them.
  *
- * @throws Refusal if `top` did not exist, a node has become ephemeral, or a permission is missing
+ * @throws Refusal if `top` did not exist or cannot be written by a client, a node has become
+ * ephemeral, or a permission is missing
  */
 export async function compareWithLive(
   tree: DataTree,
@@ -75,9 +78,18 @@ export async function compareWithLive(
   zk: ZooKeeper,
   showProgress: ShowProgress = () => {},
 ): Promise<Changes> {
-  const start = tree.get(top);
-  if (start === undefined)
+  if (tree.get(top) === undefined)
     throw new Refusal(`The node ${top} did not exist at the moment that is to be restored.`);
+  if (isOutOfReach(top, zk)) {
+    throw new Refusal(
+      `${top} cannot be restored: only a reconfig changes ${CONFIG_PATH}, and a client with a ` +
+        "chroot does not reach /zookeeper.",
+    );
+  }
+
+  const includesQuotas = top === "/" || isWithin(top, "/zookeeper");
+  const tops = includesQuotas ? [top] : [top, QUOTA_PATH + top];
+  const starts = tops.flatMap((path) => (isOutOfReach(path, zk) ? [] : (tree.get(path) ?? [])));
 
   const created: Znode[] = [];
   const dataSet: Znode[] = [];
@@ -86,7 +98,7 @@ export async function compareWithLive(
   let ephemerals = 0;
 
   const setShortfall = (node: Znode, count: number): void => {
-    if (count > 0) {
+    if (count > 0 && !isWithin(tree.path(node), "/zookeeper")) {
       counters.set(node, count);
     } else {
       counters.delete(node);
@@ -101,38 +113,44 @@ export async function compareWithLive(
     if (parent !== undefined) setShortfall(parent, (counters.get(parent) ?? 0) - 1);
   };
 
-  for (const node of ancestorsOf(tree, start)) {
-    if ((await readLiveNode(zk, tree, node)) === null) addCreation(node);
-  }
+  for (const start of starts) {
+    for (const node of ancestorsOf(tree, start)) {
+      if ((await readLiveNode(zk, tree, node)) === null) addCreation(node);
+    }
 
-  for await (const { node, live } of withLiveNodes(zk, tree, start, showProgress)) {
-    if (tree.ephemeralKind(node) === "ephemeral") {
-      ephemerals++;
-    } else if (live === null) {
-      addCreation(node);
-    } else if (live.isEphemeral) {
-      throw new Refusal(
-        `${tree.path(node)} cannot be restored: it is now an ephemeral node of a running ` +
-          "session, but it was not ephemeral in the backup.",
-      );
-    } else {
-      if (!live.hasSameData) dataSet.push(node);
-      if (!live.hasSameAcl) aclSet.push(node);
-      setShortfall(node, tree.cversion(node) - live.counter);
+    for await (const { node, live } of withLiveNodes(zk, tree, start, showProgress)) {
+      if (tree.ephemeralKind(node) === "ephemeral") {
+        ephemerals++;
+      } else if (live === null) {
+        addCreation(node);
+      } else if (live.isEphemeral) {
+        throw new Refusal(
+          `${tree.path(node)} cannot be restored: it is now an ephemeral node of a running ` +
+            "session, but it was not ephemeral in the backup.",
+        );
+      } else {
+        if (!live.hasSameData && !isQuotaUsage(tree.path(node))) dataSet.push(node);
+        if (!live.hasSameAcl) aclSet.push(node);
+        setShortfall(node, tree.cversion(node) - live.counter);
+      }
     }
   }
 
   let deletedCount = 0;
   let maxCzxid = 0;
-  for await (const { czxid } of surplusNodes(zk, tree, top, showProgress)) {
-    deletedCount++;
-    maxCzxid = Math.max(maxCzxid, czxid);
+  for (const root of tops) {
+    for await (const { czxid } of surplusNodes(zk, tree, root, showProgress)) {
+      deletedCount++;
+      maxCzxid = Math.max(maxCzxid, czxid);
+    }
   }
 
   // The operator is not told of nodes that are created from now on, so those must stay.
   async function* deletedPaths(): AsyncGenerator<string> {
     if (deletedCount === 0) return;
-    for await (const { path } of surplusNodes(zk, tree, top, showProgress, maxCzxid)) yield path;
+    for (const root of tops) {
+      for await (const { path } of surplusNodes(zk, tree, root, showProgress, maxCzxid)) yield path;
+    }
   }
 
   return { created, dataSet, aclSet, deletedCount, deletedPaths, counters, ephemerals };
@@ -149,10 +167,7 @@ async function* withLiveNodes(
   let missing: string | null = null;
   const isKnownMissing = (node: Znode) => missing !== null && isWithin(tree.path(node), missing);
 
-  // The servers' own nodes are left alone, unless a missing one is asked for, such as a quota.
-  const isTopMissing = (await readLiveNode(zk, tree, top)) === null;
-  const includesAll = isTopMissing && isWithin(tree.path(top), "/zookeeper");
-  const nodes = includesAll ? nodesBelow(tree, top) : nodesOfClients(tree, top);
+  const nodes = nodesBelow(tree, top).filter((node) => !isOutOfReach(tree.path(node), zk));
 
   const pairs = mapInBatches(nodes, async (node) => ({
     node,
@@ -168,10 +183,20 @@ async function* withLiveNodes(
   }
 }
 
-function* nodesOfClients(tree: DataTree, top: Znode): Generator<Znode> {
-  for (const node of nodesBelow(tree, top)) {
-    if (node === top || !isWithin(tree.path(node), "/zookeeper")) yield node;
-  }
+/** Only a reconfig changes the configuration, and a chroot hides all of /zookeeper. */
+function isOutOfReach(path: string, zk: ZooKeeper): boolean {
+  return isWithin(path, zk.chroot ? "/zookeeper" : CONFIG_PATH);
+}
+
+/** The servers write the data of such a node. They count the quota's subtree when it is created. */
+function isQuotaUsage(path: string): boolean {
+  return isWithin(path, QUOTA_PATH) && path.endsWith(STATS_NAME);
+}
+
+/** Whether the backup has quotas within `top` that this client cannot restore. */
+export function skipsQuotas(tree: DataTree, top: string, zk: ZooKeeper): boolean {
+  const quotas = tree.get(top === "/" ? QUOTA_PATH : QUOTA_PATH + top);
+  return quotas !== undefined && isOutOfReach(QUOTA_PATH, zk) && tree.descendantCount(quotas) > 0;
 }
 
 /** @returns null if the node does not exist */
@@ -205,7 +230,7 @@ async function* surplusNodes(
   const skips = (path: string): boolean => {
     const earlier = tree.get(path);
     const wasEphemeral = earlier !== undefined && tree.ephemeralKind(earlier) === "ephemeral";
-    return wasEphemeral || isWithin(path, "/zookeeper");
+    return wasEphemeral || isOutOfReach(path, zk);
   };
   if (skips(top)) return;
 
@@ -258,6 +283,12 @@ export async function applyChanges(
     showProgress(describeProgress);
   }
 
+  // A quota takes effect with its usage node, so it cannot reject the writes above. The servers
+  // count a subtree for each of these nodes, and so accept only few in one multi.
+  for (const node of changes.created.filter((it) => isQuotaUsage(tree.path(it)))) {
+    await apply(zk, [creationOf(tree, node)], maxRequestBytes).catch(refuseOnNoAuth);
+  }
+
   // ACLs are set last, and from the leaves upwards, because they may also lock out this client.
   await forEachInBatches(changes.aclSet.toReversed(), async (node) => {
     await zk.setAcl(tree.path(node), tree.acl(node)).catch(refuseOnNoAuth);
@@ -290,8 +321,7 @@ async function apply(
 /** The ops that restore nodes, their data and their counters. */
 function* opsOf(changes: Changes, tree: DataTree): Generator<TransactionOp> {
   for (const node of changes.created) {
-    const options = createOptionsOf(tree, node);
-    yield { type: "create", path: tree.path(node), data: tree.data(node), options };
+    if (!isQuotaUsage(tree.path(node))) yield creationOf(tree, node);
   }
 
   for (const node of changes.dataSet) {
@@ -327,6 +357,11 @@ function ancestorsOf(tree: DataTree, node: Znode): Znode[] {
     ancestors.unshift(tree.get(above)!);
   }
   return ancestors;
+}
+
+function creationOf(tree: DataTree, node: Znode): TransactionOp {
+  const options = createOptionsOf(tree, node);
+  return { type: "create", path: tree.path(node), data: tree.data(node), options };
 }
 
 function createOptionsOf(tree: DataTree, node: Znode): CreateOptions {

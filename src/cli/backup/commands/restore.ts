@@ -19,7 +19,7 @@ import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf, UsageError } from "../../command-line.ts";
 import { stderr, stdout } from "../../output.ts";
 import { showProgress } from "../../progress-line.ts";
-import { applyChanges, type Changes, compareWithLive } from "../live-restore.ts";
+import { applyChanges, type Changes, compareWithLive, skipsQuotas } from "../live-restore.ts";
 import { Refusal } from "../refusal.ts";
 import { writeNewDirectory } from "../restore.ts";
 import { historyOf, makePrivate, momentOf, openDirectory } from "./places.ts";
@@ -252,6 +252,12 @@ async function restoreIntoEnsemble(
   }
 
   await applyChanges(chosen, tree, zk, showProgress, maxRequestBytes);
+  if (skipsQuotas(tree, subtree, zk)) {
+    throw new Refusal(
+      "The nodes were restored, but not their quotas, which a client with a chroot does not " +
+        "reach. Set them with setquota, without the chroot.",
+    );
+  }
   printLine("Done.");
 }
 
