@@ -162,6 +162,10 @@ export class Backup {
 
     const logs = logsFrom(await this.#source.logs(), unchecked);
     const problems = await this.#source.corruptionIn(logs);
+    for (const { kind, message } of await this.#source.gapsIn(logs)) {
+      if (kind !== "received") problems.push(message);
+    }
+
     this.#lastChecked = await this.#target.lastZxid();
     if (this.#lastChecked < sourceEnd) {
       const end =

@@ -1,8 +1,8 @@
 /**
  * Read-only access to a data directory: of a running or stopped server, of Zoetrope or Apache
  * ZooKeeper, or a backup. A running server may append to its newest log at the same time, so the
- * methods that read records stop at the first invalid one. `corruptionIn` and `replayProblem` tell
- * whether they have missed anything.
+ * methods that read records stop at the first invalid one. `corruptionIn`, `gapsIn` and
+ * `replayProblem` tell whether they have missed anything.
  *
  * The commands for backups and damaged directories use it to list the files, to read the logged
  * txns, and to rebuild the tree as it was after any txn.
@@ -12,11 +12,13 @@ import { createHash } from "node:crypto";
 import { decidedId } from "../../../spec/ensemble/identity.ts";
 import { lastUpTo, periodAt } from "../../../spec/ensemble/lineage.ts";
 import {
+  counterOf,
   type Epoch,
   epochOf,
   follows,
   formatZxid,
   NO_ZXID,
+  ZERO_ZXID,
   type Zxid,
 } from "../../../spec/vocabulary.ts";
 import type { DiskArea } from "../../common/io/disk-io.ts";
@@ -37,6 +39,7 @@ import {
 } from "../../server/persistence/file-names.ts";
 import { IDENTITY_FILE, SECRET_FILE } from "../../server/persistence/identity-file.ts";
 import { LogCursor, type LogEnd } from "../../server/persistence/log/log-cursor.ts";
+import { RECORD_HEAD_BYTES } from "../../server/persistence/log/log-format.ts";
 import { leapsOver } from "../../server/persistence/log/log-replay.ts";
 import {
   inspectSnapshot,
@@ -47,10 +50,10 @@ import {
   DEFAULT_STORAGE_CONFIG,
   type StorageConfig,
 } from "../../server/persistence/storage-facts.ts";
-import { verifyLog } from "../../server/persistence/verify-file.ts";
+import { endsWithDigest, verifyLog } from "../../server/persistence/verify-file.ts";
 import { type DataTree, newestChange } from "../../server/tree/data-tree.ts";
 import { Database } from "../../server/tree/database.ts";
-import { runJob } from "./disk-calls.ts";
+import { read, runJob } from "./disk-calls.ts";
 import { DiskRefusal, Refusal } from "./refusal.ts";
 import { type Trial, type Verdict, verdictWhileRunning } from "./trial-recovery.ts";
 
@@ -65,6 +68,20 @@ export interface LoggedEntry {
   readonly offset: number;
   /** The last txn before the record's file, if the header of the file names it. */
   readonly previous: Zxid;
+}
+
+type RecordPlace = Pick<LoggedEntry, "zxid" | "file" | "previous">;
+
+/** Txns that are missing between two records. */
+export interface Gap {
+  /**
+   * - "received": a snapshot from a leader or a restore may have taken their place, which is normal.
+   * - "truncated": the log before the gap ends within a record.
+   * - "lost": there is no such explanation.
+   */
+  readonly kind: "received" | "truncated" | "lost";
+  /** A sentence for the operator. */
+  readonly message: string;
 }
 
 /** The tree right after a txn. */
@@ -196,6 +213,55 @@ export class DataDirectory {
       if (problem === (await problemOf(log))) problems.push(problem);
     }
     return problems;
+  }
+
+  /** The gaps between the records of these consecutive logs. */
+  async gapsIn(logs: readonly LogFile[]): Promise<Gap[]> {
+    const leaps: [before: RecordPlace, after: RecordPlace][] = [];
+    let last: RecordPlace | null = null;
+    const ends = await this.walk(logs, ({ zxid, file, previous }) => {
+      const place = { zxid, file, previous };
+      if (last !== null && zxid > last.zxid + 1) leaps.push([last, place]);
+      last = place;
+      return true;
+    });
+
+    const snapshots = await this.snapshots();
+    const gaps: Gap[] = [];
+    for (const [before, after] of leaps) {
+      if (after.previous <= before.zxid && !isGap(snapshots, before.zxid, after.zxid)) continue;
+
+      const { file, length } = ends.find((end) => end.file === before.file)!;
+      const rest = await read(this.disk, "log", file.name, length, RECORD_HEAD_BYTES);
+      const snapshot = snapshots.find(({ zxid }) => zxid > before.zxid && zxid < after.zxid);
+
+      const missing = this.#withPaths(
+        `The transactions between ${formatZxid(before.zxid)} in log/${file.name} and ` +
+          `${formatZxid(after.zxid)} in log/${after.file.name} are missing`,
+      );
+      if (rest.some((byte) => byte !== 0)) {
+        gaps.push({ kind: "truncated", message: `${missing}: ${file.name} ends too early.` });
+      } else if (snapshot !== undefined && (await this.#mayBeReceived(snapshot, after))) {
+        const message = `${missing}. That is normal if ${snapshot.name} came from a leader or a restore.`;
+        gaps.push({ kind: "received", message });
+      } else {
+        gaps.push({ kind: "lost", message: `${missing}.` });
+      }
+    }
+    return gaps;
+  }
+
+  /** Whether the log may continue with `next` because this snapshot came from elsewhere. */
+  async #mayBeReceived(snapshot: SnapshotFile, next: RecordPlace): Promise<boolean> {
+    if (snapshot.zxid < next.previous || !follows(snapshot.zxid, next.zxid)) return false;
+
+    // A restore begins an epoch, and the epoch 0 has no leader.
+    if (counterOf(snapshot.zxid) === 0) return true;
+    if (epochOf(snapshot.zxid) === 0) return false;
+
+    // A server's own snapshot also comes right before a log, but it has a digest. In the files of
+    // Apache ZooKeeper, a received one may have a digest too.
+    return next.previous === ZERO_ZXID || !(await runJob(endsWithDigest(this.disk, snapshot)));
   }
 
   /** The last txn in the logs or in the name of a snapshot; NO_ZXID if there is none. */
@@ -371,10 +437,10 @@ export class DataDirectory {
   async readEpochFiles(): Promise<EpochFileContents> {
     const names = new Set((await this.list("snap")).map(({ name }) => name));
     const files = new EpochFiles(this.disk);
-    const read = (name: string) => runJob(files.read(name, { exists: names.has(name) }));
+    const readEpoch = (name: string) => runJob(files.read(name, { exists: names.has(name) }));
 
-    const { epoch: currentEpoch, epochMetadata } = await read("currentEpoch");
-    const promises = await Promise.all(filesOf("acceptedEpoch").map(read));
+    const { epoch: currentEpoch, epochMetadata } = await readEpoch("currentEpoch");
+    const promises = await Promise.all(filesOf("acceptedEpoch").map(readEpoch));
     if (names.has(IDENTITY_FILE)) await runJob(files.readIdentity());
 
     return {

@@ -10,7 +10,13 @@ import { DamageError, type Job, type Reader } from "./job.ts";
 import type { LogCursor } from "./log/log-cursor.ts";
 import { classifyTail, isTornHeader } from "./log/log-format.ts";
 import { decompressor } from "./snapshot/compression.ts";
-import { SEAL_BYTES, SnapshotError, sealOf } from "./snapshot/snapshot-format.ts";
+import {
+  DIGEST_BYTES,
+  SEAL_BYTES,
+  SNAPSHOT_END,
+  SnapshotError,
+  sealOf,
+} from "./snapshot/snapshot-format.ts";
 import { readChunks } from "./snapshot/snapshot-reader.ts";
 
 const CHUNK_BYTES = threshold("scrubbed chunk", 2 ** 20, 777);
@@ -41,6 +47,26 @@ export function* isSealed(disk: Reader, file: SnapshotFile): Job<boolean> {
   }
 
   return lastBytes.equals(sealOf(checksum));
+}
+
+/** Whether a snapshot that Zoetrope has written ends with a digest section. False if unreadable. */
+export function* endsWithDigest(disk: Reader, file: SnapshotFile): Job<boolean> {
+  // The seal before that section ends with a fixed text.
+  const endBytes = SNAPSHOT_END.length + DIGEST_BYTES + SEAL_BYTES;
+  let end: Buffer = Buffer.alloc(0);
+  const input = decompressor((bytes) => {
+    end = Buffer.concat([end, bytes.subarray(-endBytes)]).subarray(-endBytes);
+  });
+
+  try {
+    yield* readChunks(disk, file, CHUNK_BYTES.value, input);
+    input.end();
+  } catch (error) {
+    if (error instanceof SnapshotError) return false;
+    throw error;
+  }
+
+  return end.subarray(0, SNAPSHOT_END.length).equals(SNAPSHOT_END);
 }
 
 /** @throws DamageError if the snapshot does not match its checksum */

@@ -1,5 +1,6 @@
 import {
   cpSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,6 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { createTxn, StorageHarness } from "../../../../harness/in-memory/storage-harness.ts";
+import { type Epoch, makeZxid } from "../../../../spec/vocabulary.ts";
 import { Storage } from "../../../server/persistence/storage.ts";
 import {
   backupCommand,
@@ -311,6 +314,69 @@ test.for([
 test("a listing fails if a log that a server needs is missing", async () => {
   for (const name of ["snapshot.f", "log.1"]) rmSync(join(directory, "server/version-2", name));
   expect(await run("inspect", "@server", "--txns")).toMatch(/are missing .*\nexit code 1$/);
+});
+
+/**
+ * Writes @member, which has five logs of ten txns with a snapshot after each, and returns its folder.
+ * With `receives`, the txns of the second log came from a leader as a snapshot instead.
+ */
+function writeMember({ receives = false } = {}): string {
+  const server = StorageHarness.fresh();
+  server.storage.epochs.writeEpoch("acceptedEpoch", 1 as Epoch);
+  for (let round = 0; round < 5; round++) {
+    const first = makeZxid(1, round * 10 + 1);
+    if (receives && round === 1) {
+      for (let at = 0; at < 10; at++) server.database.apply(createTxn(first + at).txn);
+      server.storage.snapshots.storeReceivedTree();
+      server.settle();
+    } else {
+      server.logDurably(first, first + 9);
+      server.takeSnapshot();
+    }
+  }
+
+  const folder = join(directory, "member/version-2");
+  mkdirSync(folder, { recursive: true });
+  for (const [name, bytes] of [...server.disk.files("snap"), ...server.disk.files("log")]) {
+    writeFileSync(join(folder, name), bytes);
+  }
+  return folder;
+}
+
+test.for([
+  ["is deleted", (log: string) => rmSync(log)],
+  ["is cut short", (log: string) => truncateSync(log, 300)],
+] as const)("listings and backups fail if a log in the middle %s", async ([, change]) => {
+  change(join(writeMember(), "log.10000000b"));
+
+  for (const [command, ...args] of [
+    ["inspect"],
+    ["inspect", "--txns"],
+    ["backup", "@copy", "--once"],
+  ] as const) {
+    const text = await run(command, "@member", ...args);
+    expect(text).toMatch(/and 0x100000015 in \S+ are missing.*exit code 1$/s);
+    expect(text).not.toContain("Copied");
+  }
+});
+
+test("a single log that is cut short is an error, unless it is the newest", async () => {
+  const folder = writeMember();
+  for (const name of ["log.10000000b", "log.100000029"]) truncateSync(join(folder, name), 300);
+  const inspect = (name: string) => run("inspect", join(folder, name));
+
+  expect(await inspect("log.10000000b")).toMatch(/ends too early\.\nexit code 1$/);
+  expect(await inspect("log.100000001")).toMatch(/exit code 0$/);
+  expect(await inspect("log.100000029")).toMatch(/exit code 0$/);
+});
+
+test("the gap before a leader's snapshot is named, but is no error", async () => {
+  writeMember({ receives: true });
+
+  expect(await run("backup", "@member", "@copy", "--once")).toMatch(/Copied.*exit code 0$/s);
+  for (const place of ["@member", "@copy"]) {
+    expect(await run("inspect", place, "--txns")).toMatch(/normal if .*\nexit code 0$/);
+  }
 });
 
 test("a backup fails if it cannot copy anything", async () => {

@@ -13,7 +13,7 @@ import { nodesBelow } from "../../../server/tree/data-tree.ts";
 import type { Database } from "../../../server/tree/database.ts";
 import { commandLine, type OptionsOf } from "../../command-line.ts";
 import { stderr, stdout } from "../../output.ts";
-import type { DataDirectory } from "../data-directory.ts";
+import type { DataDirectory, Gap } from "../data-directory.ts";
 import { Refusal } from "../refusal.ts";
 import { aclText, dataText, describeTxn, NodeHistory } from "../txn-text.ts";
 import { momentOf, openDirectory, placeOf } from "./places.ts";
@@ -98,9 +98,26 @@ export async function inspect(
   for (const it of corruptions) stderr.print(`${it} The rest of that log is not shown.\n`);
   if (corruptions.length > 0) return 1;
 
+  for (const { kind, message } of await gapsOf(directory, logs, file)) {
+    stderr.print(`${message}\n`);
+    isSuccess &&= kind === "received";
+  }
+
   const problem = file === null ? await directory.replayProblem() : null;
   if (problem !== null) stderr.print(`${problem}\n`);
   return isSuccess && problem === null ? 0 : 1;
+}
+
+/** The gaps in all logs. For a single `file`, only the next log shows that its end is missing. */
+async function gapsOf(
+  directory: DataDirectory,
+  logs: readonly LogFile[],
+  file: string | null,
+): Promise<Gap[]> {
+  if (file === null) return directory.gapsIn(logs);
+
+  const withNext = (await directory.logs()).filter(({ zxid }) => zxid >= logs[0]!.zxid).slice(0, 2);
+  return (await directory.gapsIn(withNext)).filter(({ kind }) => kind === "truncated");
 }
 
 async function* summaryLines(

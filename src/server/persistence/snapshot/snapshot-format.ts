@@ -49,7 +49,7 @@ export const SEAL_BYTES = 8 + SNAPSHOT_END.length;
 // The offsets in the digest section, after its zxid.
 const DIGEST_VERSION_AT = 8;
 const DIGEST_VALUE_AT = 12;
-const DIGEST_BYTES = DIGEST_VALUE_AT + 8;
+export const DIGEST_BYTES = DIGEST_VALUE_AT + 8;
 
 /** Earlier versions of the digest are written as hexadecimal text, and are ignored. */
 const FIRST_BINARY_DIGEST_VERSION = 2;
