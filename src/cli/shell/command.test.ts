@@ -301,3 +301,22 @@ test("a script may have comments, and may create or delete what needs no change"
   expect(await cliWithInput(ensemble, script.join("\n"))).toMatch(/'world,'anyone\n: r\n$/);
   expect(await ensemble.tree()).toEqual({ "/vault": "#ff0000" });
 });
+
+test.for([
+  ["setquota -n 5 -b 10 /q", "-n cannot be combined with -b"],
+  ["setquota -N 5 -B 10 /q", "-N cannot be combined with -B"],
+  ["delquota -n -b /q", "-n cannot be combined with -b"],
+  ["removewatches /q -c -d", "-c cannot be combined with -d"],
+  ["get -bx /q", "-b cannot be combined with -x"],
+  ["ls -R -s /q", "-s cannot be combined with -R"],
+  ["setAcl -R -s /q world:anyone:r", "-s cannot be combined with -R"],
+  ["delete -v 0 /q 7", "The version is given twice"],
+  ["setquota -n 5 /zookeeper/quota", "cannot set a quota under"],
+  ["-timeout 5000 -timeout 6000 ls /", "Option given twice: -timeout"],
+] as const)("rejected: %s, because a part would have no effect", async ([line, message], t) => {
+  const ensemble = await TestEnsemble.for(t, { tree: { "/q": "1" } });
+
+  const text = await cli(ensemble, ...line.split(" "));
+  expect(text).toContain(message);
+  expect(text).toMatch(/\n1$/);
+});

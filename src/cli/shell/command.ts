@@ -255,14 +255,24 @@ function parseOptions(argv: readonly string[]): CliOptions {
 
   // Options are taken from the front. What remains is the command.
   const rest = [...argv];
+  const given = new Set<string>();
+  const takeValue = (option: string): string => {
+    if (given.has(option)) throw new CliError(`Option given twice: ${option}`);
+    given.add(option);
+
+    const value = rest.shift();
+    if (value === undefined) throw new CliError(`Error: no argument found for option ${option}`);
+    return value;
+  };
+
   while (rest[0]?.startsWith("-") === true) {
     const option = rest.shift()!;
     switch (option) {
       case "-server":
-        server = argumentOf(option, rest.shift());
+        server = takeValue(option);
         break;
       case "-timeout":
-        timeoutMs = Number(argumentOf(option, rest.shift()));
+        timeoutMs = Number(takeValue(option));
         if (!Number.isInteger(timeoutMs) || timeoutMs <= 0) {
           throw new CliError("-timeout must be a number of milliseconds");
         }
@@ -277,7 +287,7 @@ function parseOptions(argv: readonly string[]): CliOptions {
         waitForConnection = true;
         break;
       case "-client-configuration":
-        configFile = argumentOf(option, rest.shift());
+        configFile = takeValue(option);
         break;
       default:
         if (!option.startsWith("-D")) throw unrecognized(option);
@@ -311,9 +321,4 @@ function readSettings(file: string | null, properties: readonly string[]): Clien
   } catch (error) {
     throw new CliError((error as Error).message);
   }
-}
-
-function argumentOf(option: string, value: string | undefined): string {
-  if (value === undefined) throw new CliError(`Error: no argument found for option ${option}`);
-  return value;
 }

@@ -53,6 +53,9 @@ export interface Command {
    */
   readonly options: string;
 
+  /** The letters of options that exclude each other. */
+  readonly exclusive?: string;
+
   /** With fewer positional arguments than this, the usage is printed instead. */
   readonly minWords: number;
 

@@ -51,6 +51,7 @@ const versionOf = (args: Arguments): number => parseInteger(args.value("v") ?? "
 const ls: Command = {
   usage: "[-s] [-w] [-R] path",
   options: "swR",
+  exclusive: "sR",
   minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
@@ -89,6 +90,7 @@ function* listPieces(
 const get: Command = {
   usage: "[-s] [-w] [-b] [-x] path",
   options: "swbx",
+  exclusive: "bx",
   minWords: 1,
   async run(scope, args) {
     const [path] = args.words as [string];
@@ -188,6 +190,7 @@ const del: Command = {
   async run(scope, args) {
     const [path, oldVersion] = args.words as [string, string?];
     if (oldVersion !== undefined) {
+      if (args.has("v")) throw new CliError("The version is given twice");
       scope.printErrorLine(
         "'delete path [version]' has been deprecated. " +
           "Please use 'delete [-v version] path' instead.",
@@ -240,6 +243,7 @@ const getAcl: Command = {
 const setAcl: Command = {
   usage: "[-s] [-v version] [-R] path acl",
   options: "sv:R",
+  exclusive: "sR",
   minWords: 2,
   maxWords: 2,
   async run(scope, args) {
@@ -289,6 +293,7 @@ const addWatch: Command = {
 const removewatches: Command = {
   usage: "path [-c|-d|-p|-r|-a] [-l]",
   options: "cdpral",
+  exclusive: "cdpra",
   minWords: 1,
   async run(scope, args) {
     const type = watchTypeOf(args);

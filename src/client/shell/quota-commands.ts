@@ -38,6 +38,7 @@ function limitOptionOf(args: Arguments): LimitOption | undefined {
 export const setquota: Command = {
   usage: "-n|-b|-N|-B val path",
   options: "n:b:N:B:",
+  exclusive: "nbNB",
   minWords: 0,
   maxWords: 1,
   async run(scope, args) {
@@ -57,10 +58,7 @@ export const setquota: Command = {
       throw new CliError("NumberFormatException happens when parsing the option value");
     }
 
-    if (path.startsWith(ROOT)) {
-      scope.printErrorLine(`cannot set a quota under the path: ${ROOT}`);
-      return;
-    }
+    if (path.startsWith(ROOT)) throw new CliError(`cannot set a quota under the path: ${ROOT}`);
     if ((await scope.zk.exists(path)) === null) throw new CliError(`${path} does not exist.`);
     await refuseNested(scope.zk, path);
 
@@ -110,6 +108,7 @@ export const listquota: Command = {
 export const delquota: Command = {
   usage: "[-n|-b|-N|-B] path",
   options: "nbNB",
+  exclusive: "nbNB",
   minWords: 1,
   maxWords: 1,
   async run(scope, args) {

@@ -179,6 +179,11 @@ export class Shell {
     const parsed = parseArguments(args, command.options);
     if (parsed.words.length < command.minWords) throw new CliError(`${name} ${command.usage}`);
 
+    const [one, other] = [...(command.exclusive ?? "")].filter(parsed.has);
+    if (other !== undefined) {
+      throw new CliError(`-${one} cannot be combined with -${other}.\n${name} ${command.usage}`);
+    }
+
     // zkCli ignores surplus words, so scripts have comments there. Other such words are mistakes.
     const { maxWords = Number.POSITIVE_INFINITY, commentFrom = maxWords } = command;
     const hasComment = parsed.words[commentFrom]?.startsWith("#") === true;
