@@ -70,9 +70,7 @@ test("logs are recognised and combined with a trace in the order of time", async
     await explainCommand([trace, recorded("zoetrope-outages-2"), recorded("zoetrope-outages-3")]),
   ).toBe(0);
   const lines = out.trimEnd().split("\n");
-  expect(lines).toContain(
-    "2026-12-24T13:03:42.919Z  No leader for 3.0 s: server 2, the leader, was paused.",
-  );
+  expect(lines).toContain("2026-12-24T13:03:42.919Z  No leader for 3.0 s: the reason is unknown.");
   expect(lines).toEqual([...lines].sort());
 });
 
@@ -318,7 +316,7 @@ test("a trace replaces only the part of a log that is about the same process", a
   const logs = [1, 2, 3].map((id) => recorded(`zoetrope-outages-${id}`));
 
   expect(await explainCommand([file("early", HEADER), ...logs])).toBe(0);
-  expect(out).toContain("Server 1 was paused");
+  expect(out).toContain("Server 1 was lost for an unknown reason and was away");
 });
 
 test("a log that is given twice changes nothing", async () => {
@@ -328,4 +326,14 @@ test("a log that is given twice changes nothing", async () => {
   out = "";
   await explainCommand(logs);
   expect(out).toBe(expected);
+});
+
+test.for(["11", "13"])("a leader's log in another time zone is refused: %s:00", async (hour) => {
+  const text = readFileSync(recorded("apache-outages-3"), "utf8");
+  const shifted = file("shifted", text.replaceAll("2026-12-24 12:", `2026-12-24 ${hour}:`));
+  const others = [1, 2].map((id) => recorded(`apache-outages-${id}`));
+
+  expect(await explainCommand([...others, shifted])).toBe(2);
+  expect(error).toMatch(/^The clocks or time zones of servers [23] and [23] differ/);
+  expect(out).toBe("");
 });

@@ -11,7 +11,12 @@ import { stripVTControlCharacters } from "node:util";
 import { peerStates } from "../../../spec/peer/peer.machine.ts";
 import { FileFormatError } from "../../common/errors.ts";
 import { type Incarnation, IncarnationReader } from "../../common/incidents/incarnations.ts";
-import { type Incident, incidentsOf, lastRecordedMs } from "../../common/incidents/incidents.ts";
+import {
+  clockProblemOf,
+  type Incident,
+  incidentsOf,
+  lastRecordedMs,
+} from "../../common/incidents/incidents.ts";
 import { type Note, noteSentence } from "../../common/incidents/notes.ts";
 import { type Recording, recordingOf } from "../../common/incidents/recording.ts";
 import { sentenceOf } from "../../common/incidents/sentences.ts";
@@ -79,6 +84,9 @@ async function explain(
   if (incarnations.length === 0 && logged.notes.length === 0) {
     throw new UsageError(`No trace or log of a server is in ${files.join(", ")}.`);
   }
+
+  const clockProblem = clockProblemOf(incarnations);
+  if (clockProblem !== null) throw new UsageError(clockProblem);
 
   const incidents = incidentsOf(incarnations);
   const notes = [...logged.notes, ...unexplainedOutagesOf(incarnations, incidents)];

@@ -29,7 +29,13 @@ const faults = (incidents: readonly Incident[]): string[] =>
 const told = (...texts: readonly string[]): string[] => read(...texts).incidents.map(sentenceOf);
 
 test("logs of Zoetrope show each planted outage with its cause", () => {
-  expect(faults(read(...outages("zoetrope")).incidents)).toEqual([
+  // The recorded logs lack the lines about stalls.
+  const withStall = (text: string, time: string): string =>
+    text.replace(`${time}Z`, `$& INFO  the event loop stalled atLeastMs=5500\n2026-12-24T$&`);
+  const [first, second, third] = outages("zoetrope") as [string, string, string];
+  const texts = [withStall(first, "13:03:36.860"), withStall(second, "13:03:49.080"), third];
+
+  expect(faults(read(...texts).incidents)).toEqual([
     "no leader: 3 killed",
     "learner away: 1 paused",
     "no leader: 2 paused",
@@ -38,7 +44,24 @@ test("logs of Zoetrope show each planted outage with its cause", () => {
   ]);
 });
 
-test("logs of Apache ZooKeeper do too, but do not distinguish a shutdown from a crash", () => {
+test("a server of Zoetrope that logs no stall is not called paused", () => {
+  expect(told(...outages("zoetrope")).slice(1, 3)).toEqual([
+    "Server 1 was lost for an unknown reason and was away for 3.8 s.",
+    "No leader for 3.0 s: the reason is unknown.",
+  ]);
+});
+
+test("a leader that misses its quorum long before its followers give it up was cut off", () => {
+  const suspicion =
+    "2026-12-24T13:03:43.900Z WARN  the leader is suspected of having failed " +
+    'leader=2 reason="it does not reach a quorum"\n';
+  const texts = outages("zoetrope").map((text) =>
+    text.replace("2026-12-24T13:03:49.080Z", `${suspicion}$&`),
+  );
+  expect(faults(read(...texts).incidents)).toContain("no leader: 2 cut off");
+});
+
+test("logs of Apache ZooKeeper show the causes, but do not tell a shutdown from a crash", () => {
   expect(told(...outages("apache"))).toEqual([
     "No leader for 704 ms: server 3, the leader, was stopped, killed or crashed.",
     "Server 1 was paused and was away for 3.7 s.",

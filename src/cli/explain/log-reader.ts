@@ -357,6 +357,7 @@ function appendPart(incarnation: LogIncarnation, part: LogIncarnation): void {
   }
 
   incarnation.voters.push(...part.voters);
+  incarnation.stalls?.push(...(part.stalls ?? []));
   incarnation.stopped ||= part.stopped;
   incarnation.causeIfRecordEnds = part.causeIfRecordEnds;
 }

@@ -108,6 +108,11 @@ export class LogRecord {
     this.addNote("stops", atMs);
   }
 
+  /** The process continues after it stood still for at least `forMs`. */
+  stalled(atMs: number, forMs: number): void {
+    this.#currentIncarnation(atMs).stalls?.push({ fromMs: atMs - forMs, toMs: atMs });
+  }
+
   /** The server is synchronized and begins to serve in this role. */
   serves(atMs: number, role: Role, epoch: number | null): void {
     if (this.#role === role) return;
@@ -208,6 +213,8 @@ export class LogRecord {
       stopped: false,
       causeIfRecordEnds: "log ends",
       hasStart,
+      // Only Zoetrope logs its shutdowns and its stalls.
+      ...(this.endWithoutShutdown === "killed" && { stalls: [] }),
     };
     this.#incarnations.push(incarnation);
     this.#countStep();

@@ -48,6 +48,8 @@ export function readZoetropeLine(record: LogRecord, atMs: number, message: strin
     record.starts(atMs, (value("voters").match(/\d+/g) ?? []).map(Number));
   } else if (message.startsWith("the server stops reason=")) {
     record.stops(atMs);
+  } else if (message.startsWith("the event loop stalled")) {
+    record.stalled(atMs, Number(value("atLeastMs")));
   } else if (message.startsWith("leading server=")) {
     record.serves(atMs, "leading", Number(value("epoch")));
   } else if (message.startsWith("serving server=")) {

@@ -80,6 +80,9 @@ export interface Incarnation {
    */
   causeIfRecordEnds: Extract<Cause, "killed" | "ended" | "log ends">;
 
+  /** The periods in which the process stood still, if its record is of a kind that reports them. */
+  readonly stalls?: { readonly fromMs: number; readonly toMs: number }[];
+
   /** When other servers found that no process listened on this server's election port. */
   readonly refusedAtMs?: readonly number[];
 }

@@ -130,7 +130,7 @@ describe.for([
         server,
         logMessage: { level: "info", message, data: { ...data } },
       });
-    // The host writes these two lines, which the simulation does not contain.
+    // The host writes these three lines, which the simulation does not contain.
     if (cause === "stopped") {
       for (const victim of chosen) log(victim, "the server stops", { reason: "SIGTERM" });
     }
@@ -141,6 +141,9 @@ describe.for([
       for (const victim of chosen) {
         log(victim, "Zoetrope 0.1.0 starts", { server: victim, voters: ids });
       }
+    }
+    if (cause === "paused") {
+      for (const victim of chosen) log(victim, "the event loop stalled", { atLeastMs: 11_500 });
     }
     for (const victim of chosen) heal?.(ensemble, victim);
     await ensemble.run(ensemble.clock.nowMs + 15_000);

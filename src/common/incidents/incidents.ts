@@ -54,6 +54,8 @@ interface Term {
   readonly leader: number;
   readonly incarnation: Incarnation;
   readonly fromMs: number;
+  /** 0 if the record does not tell. */
+  readonly epoch: number;
   /** The step that ended the role; null if the process ended first, or the role continues. */
   readonly end: RecordedStep | null;
 }
@@ -128,6 +130,33 @@ export function incidentsOf(recorded: readonly Incarnation[]): Incident[] {
 }
 
 /**
+ * A sentence if the times of the records contradict the order of the epochs; otherwise null.
+ * `incidentsOf` compares times, and would find outages that never happened.
+ */
+export function clockProblemOf(recorded: readonly Incarnation[]): string | null {
+  const terms = recorded
+    .filter((incarnation) => !isOwnEnsemble(incarnation, recorded))
+    .flatMap(termsOf)
+    .filter(({ epoch }) => epoch > 0)
+    .sort((a, b) => a.fromMs - b.fromMs);
+  const describe = ({ leader, epoch, fromMs }: Term): string =>
+    `server ${leader} leads epoch ${epoch} at ${new Date(fromMs).toISOString()}`;
+
+  for (const [index, later] of terms.entries()) {
+    const earlier = terms[index - 1];
+    if (earlier === undefined || earlier.leader === later.leader) continue;
+    if (earlier.epoch <= later.epoch) continue;
+
+    return (
+      `The clocks or time zones of servers ${earlier.leader} and ${later.leader} differ: ` +
+      `${describe(earlier)}, but ${describe(later)}. Convert the logs to the same time. If the ` +
+      "ensemble's data was reset in between, give only the lines before or after that."
+    );
+  }
+  return null;
+}
+
+/**
  * Whether this server was an ensemble of its own: its configuration contained no other server, and
  * no other server's configuration contained it. Its record is then unrelated to the others.
  */
@@ -149,7 +178,14 @@ function termsOf(incarnation: Incarnation): Term[] {
     if (step.to !== LEADING || step.from === step.to) continue;
 
     const end = steps.slice(index + 1).find(({ from, to }) => from === LEADING && to !== LEADING);
-    terms.push({ leader: incarnation.server, incarnation, fromMs: step.atMs, end: end ?? null });
+    const epoch = Number(step.event["epoch"] ?? 0);
+    terms.push({
+      leader: incarnation.server,
+      incarnation,
+      fromMs: step.atMs,
+      epoch,
+      end: end ?? null,
+    });
   }
   return terms;
 }
@@ -363,9 +399,10 @@ class EnsembleRecords {
     if (!wasSilent) return reaction === undefined ? endOf(learner, atMs) : "unknown";
 
     // The learner was silent. If it timed out at the same time, it was running, and the network is
-    // to blame. A paused process misses its leader only when it continues.
+    // to blame.
+    if (reportsStall(learner, atMs)) return "paused";
     if (reaction?.event.type !== "LEADER_LOST") return "unknown";
-    if (isBreak(reaction) || !areSimultaneous(reaction.atMs, atMs)) return "paused";
+    if (!areSimultaneous(reaction.atMs, atMs)) return causeOfMissedTimeout(learner);
     return isSilence(reaction) ? "cut off" : "unknown";
   }
 }
@@ -419,10 +456,13 @@ function inferCauseOfLeader(
     return recordEndsThere ? endOf(incarnation, noticedMs) : "unknown";
   }
 
-  // The followers received nothing. A leader that was running misses them at the same time: either
-  // it suspects that it has no quorum while the connections are still open, or it gives them up.
+  if (reportsStall(incarnation, noticedMs)) return "paused";
+
+  // The followers received nothing. A leader that was running misses them too: either it suspects
+  // during that silence that it has no quorum, or it gives them up at the same time.
   const [firstDisconnection] = disconnectionsOf(incarnation, noticedMs - SAME_EVENT_MS, NEVER);
-  const suspicion = findSuspicion(incarnation, "no quorum", noticedMs);
+  const silentSinceMs = Math.min(leaderLostAtMs(departures[0]!), noticedMs - SAME_EVENT_MS);
+  const suspicion = findSuspicion(incarnation, silentSinceMs, noticedMs + SAME_EVENT_MS);
   if (suspicion !== undefined && suspicion.atMs < (firstDisconnection?.atMs ?? NEVER)) {
     return "cut off";
   }
@@ -431,9 +471,21 @@ function inferCauseOfLeader(
     return "cut off";
   }
 
-  // A leader that reacted only later was not running in between.
   const reactedMs = Math.min(firstDisconnection.atMs, end?.atMs ?? NEVER);
-  return reactedMs > noticedMs + RESET_NOTICED_MS ? "paused" : "unknown";
+  return reactedMs > noticedMs + RESET_NOTICED_MS ? causeOfMissedTimeout(incarnation) : "unknown";
+}
+
+/** Whether a process says itself that it stood still at that time. */
+function reportsStall({ stalls = [] }: Incarnation, atMs: number): boolean {
+  return stalls.some(({ fromMs, toMs }) => fromMs <= atMs && atMs <= toMs + RESET_NOTICED_MS);
+}
+
+/**
+ * A process whose timeout for a silent connection fired late was not running. But if its record
+ * would report a stall and does not, there must be another reason.
+ */
+function causeOfMissedTimeout({ stalls }: Incarnation): Cause {
+  return stalls === undefined ? "paused" : "unknown";
 }
 
 /**
@@ -445,15 +497,15 @@ function endOf({ causeIfRecordEnds, refusedAtMs = [] }: Incarnation, atMs: numbe
   return causeIfRecordEnds === "log ends" && wasPortClosed ? "ended" : causeIfRecordEnds;
 }
 
-/** The step in which a leader suspected itself for this reason at about this time, if any. */
+/** The first step of this period in which a leader suspected that it has no quorum, if any. */
 function findSuspicion(
   { steps }: Incarnation,
-  failing: "disk" | "no quorum",
-  aroundMs: number,
+  fromMs: number,
+  toMs: number,
 ): RecordedStep | undefined {
   return steps.find(
     ({ chart, event, atMs }) =>
-      chart === "suspicion" && event["failing"] === failing && areSimultaneous(atMs, aroundMs),
+      chart === "suspicion" && event["failing"] === "no quorum" && fromMs <= atMs && atMs <= toMs,
   );
 }
 
