@@ -58,9 +58,11 @@ test.each([
   'export JVMFLAGS="$(cat "$ZOOCFGDIR/missing" 2>/dev/null)"',
   '. "$ZOOCFGDIR/missing"',
   'AUTH=$(cat "$ZOOCFGDIR/missing")\nJVMFLAGS="-Xmx1g\n$AUTH"',
+  `ON=$(echo 21 | grep 1.8)\nJVMFLAGS="\${ON:+-Xmx1g ${DEMAND}}"`,
+  `ON=$(echo 21 | grep 1.8)\nJVMFLAGS="\${ON:+-Xmx1g} $ON"`,
 ])("a line of java.env that fails stops the start, and is not quoted: %j", (line) => {
   const start = () => flagsBeside(`${line}\nJMXPORT=9999\n`);
-  expect(start).toThrow(/line 1 of \S+java\.env fails/);
+  expect(start).toThrow(/line 1 of \S+java\.env fails.*\|\| true/);
   expect(start).not.toThrow(DEMAND);
 });
 
@@ -80,6 +82,8 @@ test.each([
   `set -eu\necho starting >&2\nfalse || true\nJVMFLAGS="${DEMAND}"`,
   `OLD=$(echo 21 | grep 1.8)\nJVMFLAGS="${DEMAND}"`,
   `JVMFLAGS="${DEMAND}"\nmv "$ZOOCFGDIR/gc.log" "$ZOOCFGDIR/gc.log.1"`,
+  `OLD=$(echo 21 | grep 1.8)\nJVMFLAGS="${DEMAND} \${OLD:+-XX:+UseG1GC}"`,
+  `OLD=$(echo 21 | grep 1.8) 2>/dev/null || true\nJVMFLAGS="${DEMAND} $OLD"`,
   `readonly JVMFLAGS="${DEMAND}"`,
   `JAVA_OPTS="${DEMAND}"`,
   `export AUTH_OPTS="${DEMAND}"\nJVMFLAGS="$AUTH_OPTS"`,

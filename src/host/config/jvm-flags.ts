@@ -54,6 +54,9 @@ const SPLIT_SETTING = /^-D((?:zookeeper|java\.security)\.[\w.]+)[^ ]* [^-@]/;
  */
 const IDLE_TEXT = /\r[^\r\n]|^[ \t]*set[ \t]+"?\w+=/m;
 
+/** `${OLD:+-XX:+UseG1GC}`: whatever the variable is, this adds only switches for Java itself. */
+const OPTIONAL_JAVA_SWITCHES = /\$\{\w+:?\+ ?-X[\w:+ -]*\}/g;
+
 /** Runs the scripts like zkEnv.sh, and prints the environment with a NUL after each variable. */
 const SCRIPT = `
   for ENV_FILE; do
@@ -215,6 +218,7 @@ function refuseFailedLines(errors: string, text: string, names: readonly string[
     text
       .match(assignmentsOfFlags)
       ?.join()
+      .replace(OPTIONAL_JAVA_SWITCHES, "")
       .match(/(?<=\$\{?)\w+/g) ?? [];
   const setsFlags = new RegExp(`\\b(${[...names, ...inputs].join("|")})\\+?=`);
 
@@ -226,7 +230,8 @@ function refuseFailedLines(errors: string, text: string, names: readonly string[
     throw cannotTake(
       "a script",
       `line ${line} of ${file} fails. Run that file with bash to see why. Common causes are ` +
-        "spaces around =, a byte order mark, and Windows line ends",
+        "spaces around =, a byte order mark, and Windows line ends. If the line is allowed to " +
+        "fail, end it with 2>/dev/null || true",
     );
   }
 }
