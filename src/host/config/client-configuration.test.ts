@@ -22,6 +22,39 @@ test.for(["zookeeper.sasl.client=true", "zookeeper.request.timeout=3000"])(
   },
 );
 
+/** The TLS keys of Apache ZooKeeper 3.10's ZKConfig, which has each for clients and for quorums. */
+const TLS_SETTINGS = [
+  ...["keyStore", "client.keyStore", "trustStore", "server.trustStore"].flatMap((store) =>
+    ["location=a", "password=b", "passwordPath=c", "type=PEM"].map((rest) => `${store}.${rest}`),
+  ),
+  "protocol=TLSv1.3",
+  "enabledProtocols=TLSv1.3",
+  "ciphersuites=TLS_AES_128_GCM_SHA256",
+  "context.supplier.class=",
+  "hostnameVerification=true",
+  "clientHostnameVerification=true",
+  "allowReverseDnsLookup=false",
+  "crl=false",
+  "ocsp=false",
+  "clientAuth=need",
+  "handshakeDetectionTimeoutMillis=5000",
+];
+
+test.for([
+  ...TLS_SETTINGS.flatMap((setting) => [setting, `quorum.${setting}`]),
+  "authProvider=x509",
+  "sslProvider=JDK",
+])("a file of zkCli may have zookeeper.ssl.%s", (setting) => {
+  expect(() => loginWith(`zookeeper.ssl.${setting}`)).not.toThrow();
+});
+
+test.for(["ocsp=true", "context.supplier.class=a.B", "authProvider=mine"])(
+  "zookeeper.ssl.%s asks for a protection that is missing",
+  (setting) => {
+    expect(() => loginWith(`zookeeper.ssl.${setting}`)).toThrow("is not supported");
+  },
+);
+
 test("zookeeper.sasl.client=false turns authentication off", () => {
   expect(loginWith("zookeeper.sasl.client=false")).toBeUndefined();
 });

@@ -37,7 +37,10 @@ export interface ClientConfiguration {
 /** A tool must be able to read each list of children that a server with its defaults sends. */
 const MIN_REPLY_LIMIT_BYTES = 2 * DEFAULTS.maxListBytes;
 
-/** The other keys of Apache's ZKClientConfig. Nothing is less protected without their effect. */
+/**
+ * The other keys of Apache's ZKClientConfig and ZKConfig. Nothing is less protected without their
+ * effect, once `refuseUnsupportedProtection` has accepted their values.
+ */
 const JAVA_ONLY_KEYS = [
   "zookeeper.clientCnxnSocket",
   "zookeeper.disableAutoWatchReset",
@@ -52,6 +55,12 @@ const JAVA_ONLY_KEYS = [
   "zookeeper.server.realm",
   "zookeeper.shuffleDnsResponse",
   "zookeeper.ssl.allowReverseDnsLookup",
+  "zookeeper.ssl.authProvider",
+  "zookeeper.ssl.context.supplier.class",
+  "zookeeper.ssl.ocsp",
+  "zookeeper.ssl.quorum.context.supplier.class",
+  "zookeeper.ssl.quorum.ocsp",
+  "zookeeper.ssl.sslProvider",
   "sun.security.jgss.native",
 ];
 
