@@ -18,7 +18,7 @@ export function hostMismatch(
 ): Error | undefined {
   if (hasMalformedNames(certificate)) return new Error("its subjectAltName is malformed");
 
-  const asked = hosts.filter((host) => host !== "").map(withoutMapping);
+  const asked = [...new Set(hosts.filter((host) => host !== "").map(withoutMapping))];
   try {
     if (asked.some((host) => isMadeFor(certificate, host))) return undefined;
   } catch (cause) {
