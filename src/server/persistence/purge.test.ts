@@ -135,6 +135,7 @@ describe("a purge", () => {
     server.storage.purge();
     server.settle();
     expect(server.names("snap")).not.toContain("snapshot.14");
+    expect(server.loggedCodes).toContain("BAD_SNAPSHOT");
     expect(server.restarted().treeState).toBe(server.treeState);
   });
 

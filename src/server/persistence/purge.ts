@@ -51,7 +51,12 @@ export function* removeOldFiles(disk: DiskClient, retainCount: number, logger: L
 
     // No recovery goes back past an intact snapshot, so only the oldest one that stays is verified.
     const isOldest = valid.length === retainCount - 1;
-    if (!isOldest || (yield* isSealed(disk, file))) valid.push(file);
+    if (!isOldest || (yield* isSealed(disk, file))) {
+      valid.push(file);
+    } else {
+      const message = `The checksum of snap/${file.name} does not match, so older files are kept.`;
+      logger({ level: "warn", message, data: { code: "BAD_SNAPSHOT" } });
+    }
   }
 
   // Logs go first, then snapshots, each oldest first and one at a time. A snapshot from a leader is

@@ -54,7 +54,9 @@ export async function purge(
   for (const { message } of warnings) stderr.print(`${withPaths(message)}\n`);
   if (failure !== null) throw new Refusal(`Nothing was removed. ${withPaths(failure.message)}`);
 
-  const printFiles: Logger = ({ data }) => {
+  const printFiles: Logger = ({ level, message, data }) => {
+    if (level !== "info") return stderr.print(`${withPaths(message)}\n`);
+
     for (const file of String(data?.["files"]).split(",")) {
       stdout.print(`Removing ${withPaths(file)}\n`);
     }
