@@ -194,7 +194,7 @@ describe.skipIf(kazooPython === null)(
   () => {
     const outcomeOf = async (name: string, variant: string, ...args: string[]) => {
       const program = `--run=${kazooPython} ${source("typical_bugs.py")} ${name} ${variant}`;
-      await faults(`${name}-${variant}`, program, "--servers=1", ...args);
+      await faults(`${name}-${variant}`, program, ...args);
       return (await check(`${name}-${variant}`)).stdout;
     };
 
@@ -207,8 +207,8 @@ describe.skipIf(kazooPython === null)(
       "%s fails with its bug, and passes without it",
       async ([name, complaint], { expect }) => {
         const [buggy, correct] = await Promise.all([
-          outcomeOf(name, "buggy"),
-          outcomeOf(name, "correct", "--seconds=30"),
+          outcomeOf(name, "buggy", "--servers=1"),
+          outcomeOf(name, "correct", "--servers=1", "--seconds=30"),
         ]);
 
         expect(buggy).toContain(complaint);
