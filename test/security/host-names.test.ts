@@ -67,3 +67,9 @@ test.skipIf(!isPossible)(`names match as in Apache (TEST_SEED=${SEED})${missing}
   // Matches must be common, or the comparison shows little.
   expect(byApache.filter(Boolean).length).toBeGreaterThan(CASES / 20);
 });
+
+test("a mismatch names each host once", () => {
+  const certificate = certificateFor({ commonNames: ["zk2"], alternatives: [] }).toLegacyObject();
+  const { message } = hostMismatch(certificate, ["127.0.0.1", "::ffff:127.0.0.1"])!;
+  expect(message).toMatch(/not for 127\.0\.0\.1$/);
+});
