@@ -75,7 +75,7 @@ type RecordPlace = Pick<LoggedEntry, "zxid" | "file" | "previous">;
 /** Txns that are missing between two records. */
 export interface Gap {
   /**
-   * - "received": a snapshot from a leader or a restore may have taken their place, which is normal.
+   * - "received": a snapshot from a leader or a restore may replace them, which is normal.
    * - "truncated": the log before the gap ends within a record.
    * - "lost": there is no such explanation.
    */
@@ -242,8 +242,8 @@ export class DataDirectory {
       if (rest.some((byte) => byte !== 0)) {
         gaps.push({ kind: "truncated", message: `${missing}: ${file.name} ends too early.` });
       } else if (snapshot !== undefined && (await this.#mayBeReceived(snapshot, after))) {
-        const message = `${missing}. That is normal if ${snapshot.name} came from a leader or a restore.`;
-        gaps.push({ kind: "received", message });
+        const remark = `That is normal if ${snapshot.name} came from a leader or a restore.`;
+        gaps.push({ kind: "received", message: `${missing}. ${remark}` });
       } else {
         gaps.push({ kind: "lost", message: `${missing}.` });
       }

@@ -317,7 +317,7 @@ test("a listing fails if a log that a server needs is missing", async () => {
 });
 
 /**
- * Writes @member, which has five logs of ten txns with a snapshot after each, and returns its folder.
+ * Writes @member, with five logs of ten txns and a snapshot after each, and returns its folder.
  * With `receives`, the txns of the second log came from a leader as a snapshot instead.
  */
 function writeMember({ receives = false } = {}): string {
