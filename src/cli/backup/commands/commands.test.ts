@@ -1,5 +1,6 @@
 import {
   cpSync,
+  mkdirSync,
   mkdtempSync,
   readdirSync,
   readFileSync,
@@ -13,6 +14,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { beforeEach, expect, onTestFinished, test, vi } from "vitest";
+import { createTxn, StorageHarness } from "../../../../harness/in-memory/storage-harness.ts";
+import { type Epoch, makeZxid } from "../../../../spec/vocabulary.ts";
 import { Storage } from "../../../server/persistence/storage.ts";
 import {
   backupCommand,
@@ -20,6 +23,7 @@ import {
   cutCommand,
   forceNewEnsembleCommand,
   inspectCommand,
+  purgeCommand,
   restoreCommand,
 } from "./commands.ts";
 
@@ -32,6 +36,7 @@ const COMMANDS = {
   cut: cutCommand,
   force: forceNewEnsembleCommand,
   inspect: inspectCommand,
+  purge: purgeCommand,
   restore: restoreCommand,
 };
 
@@ -228,6 +233,7 @@ test.for([
     ["compare", "@server"],
     ["inspect"],
     ["cut"],
+    ["purge", "-n", "3"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toContain(`@server/version-2/${name} looks like a renamed`);
@@ -269,6 +275,7 @@ test.for([
     ["inspect", "--nodes"],
     ["inspect", "--node", "/a"],
     ["force"],
+    ["purge", "-n", "3"],
   ] as const) {
     const text = await run(command, "@server", ...args);
     expect(text).toMatch(/@server\/version-2\/log\.10 is (corrupt|not a valid)/);
@@ -309,6 +316,69 @@ test("a listing fails if a log that a server needs is missing", async () => {
   expect(await run("inspect", "@server", "--txns")).toMatch(/are missing .*\nexit code 1$/);
 });
 
+/**
+ * Writes @member, with five logs of ten txns and a snapshot after each, and returns its folder.
+ * With `receives`, the txns of the second log came from a leader as a snapshot instead.
+ */
+function writeMember({ receives = false } = {}): string {
+  const server = StorageHarness.fresh();
+  server.storage.epochs.writeEpoch("acceptedEpoch", 1 as Epoch);
+  for (let round = 0; round < 5; round++) {
+    const first = makeZxid(1, round * 10 + 1);
+    if (receives && round === 1) {
+      for (let at = 0; at < 10; at++) server.database.apply(createTxn(first + at).txn);
+      server.storage.snapshots.storeReceivedTree();
+      server.settle();
+    } else {
+      server.logDurably(first, first + 9);
+      server.takeSnapshot();
+    }
+  }
+
+  const folder = join(directory, "member/version-2");
+  mkdirSync(folder, { recursive: true });
+  for (const [name, bytes] of [...server.disk.files("snap"), ...server.disk.files("log")]) {
+    writeFileSync(join(folder, name), bytes);
+  }
+  return folder;
+}
+
+test.for([
+  ["is deleted", (log: string) => rmSync(log)],
+  ["is cut short", (log: string) => truncateSync(log, 300)],
+] as const)("listings and backups fail if a log in the middle %s", async ([, change]) => {
+  change(join(writeMember(), "log.10000000b"));
+
+  for (const [command, ...args] of [
+    ["inspect"],
+    ["inspect", "--txns"],
+    ["backup", "@copy", "--once"],
+  ] as const) {
+    const text = await run(command, "@member", ...args);
+    expect(text).toMatch(/and 0x100000015 in \S+ are missing.*exit code 1$/s);
+    expect(text).not.toContain("Copied");
+  }
+});
+
+test("a single log that is cut short is an error, unless it is the newest", async () => {
+  const folder = writeMember();
+  for (const name of ["log.10000000b", "log.100000029"]) truncateSync(join(folder, name), 300);
+  const inspect = (name: string) => run("inspect", join(folder, name));
+
+  expect(await inspect("log.10000000b")).toMatch(/ends too early\.\nexit code 1$/);
+  expect(await inspect("log.100000001")).toMatch(/exit code 0$/);
+  expect(await inspect("log.100000029")).toMatch(/exit code 0$/);
+});
+
+test("the gap before a leader's snapshot is named, but is no error", async () => {
+  writeMember({ receives: true });
+
+  expect(await run("backup", "@member", "@copy", "--once")).toMatch(/Copied.*exit code 0$/s);
+  for (const place of ["@member", "@copy"]) {
+    expect(await run("inspect", place, "--txns")).toMatch(/normal if .*\nexit code 0$/);
+  }
+});
+
 test("a backup fails if it cannot copy anything", async () => {
   for (const name of ["snapshot.0", "snapshot.f"])
     rmSync(join(directory, "server/version-2", name));
@@ -326,13 +396,16 @@ test("a backup copies a snapshot that no txn follows yet", async () => {
 test.for([
   ["restore", "@server", "--to", "@a", "--to", "@b"],
   ["restore", "@server", "--to", "@a", "--only", "/a", "--only", "/zookeeper"],
+  ["restore", "@server", "--to", "@a", "--at", "0x3", "--at=0x6"],
+  ["restore", "@server", "--to", "@a", "--counters", "skip", "--counters", "raise"],
+  ["purge", "@server", "-n", "9", "--count", "3"],
   ["inspect", "@server", "--txns", "--nodes"],
   ["inspect", "@server", "--txns", "--node", "/a"],
   ["inspect", "@server/version-2/log.1", "--nodes"],
   ["inspect", "@server/version-2/snapshot.f", "--txns"],
   ["compare", "@server/version-2/snapshot.f", "@server/version-2/snapshot.f", "--at", "0x3"],
 ] as const)("%s does not skip an option: %#", async ([command, ...args]) => {
-  expect(await run(command, ...args)).toMatch(/once for each|only one of|only for a whole/);
+  expect(await run(command, ...args)).toMatch(/only once|only one of|only for a whole/);
 });
 
 test("a command that does without a corrupt snapshot says so", async () => {
