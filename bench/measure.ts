@@ -19,6 +19,7 @@ import { type Scenario, scenariosOf, selectScenarios } from "./scenarios.ts";
 import { apacheSystems } from "./systems/apache.ts";
 import { type MeasuredSystem, zoetrope } from "./systems/system.ts";
 import { wideSurvey } from "./wide-survey.ts";
+import "../harness/pages/jsx.ts";
 
 /** @returns the exit code: 1 if a scenario failed */
 export async function measure(options: MeasureOptions): Promise<number> {

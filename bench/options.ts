@@ -120,7 +120,7 @@ export const command = commandLine(
 )
   .option("--out <file>", "file for the results as JSON; the page is written next to it")
   .option("--data <dir>", "directory for the servers' data")
-  .option("--server-build <dir>", "run Zoetrope servers from this build instead of build/")
+  .option("--server-build <dir>", "run Zoetrope servers from the sources in this checkout")
   .addOption(
     new Option("--planted-slowdown <name>", "slow Zoetrope's servers down, to test the bench")
       .choices(SLOWDOWN_NAMES)

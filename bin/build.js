@@ -1,7 +1,7 @@
 /**
  * Brings parts of `build/` up to date, so that a checkout runs without a manual build step. Each
  * command asks only for the parts that it needs, and a part is built only if its sources have
- * changed. This file is plain JavaScript because it runs before there is a build.
+ * changed. This file is plain JavaScript because every start of a server loads it.
  */
 const { spawn, spawnSync } = require("node:child_process");
 const { createHash } = require("node:crypto");
@@ -23,14 +23,10 @@ const BUILD = join(ROOT, "build");
 const STAMPS = join(BUILD, ".stamps");
 
 const LOCK = join(ROOT, "node_modules", ".zoetrope-build.lock");
-const COMPILER = join(ROOT, "node_modules", "@typescript", "native", "bin", "tsc");
 const BUNDLER = join(ROOT, "node_modules", "rolldown", "bin", "cli.mjs");
 
-/** The folders that the compiler reads. */
-const COMPILED = require("../tsconfig.build.json").include;
-
 /** A change of these files makes every part stale. */
-const CONFIGURATION = ["tsconfig.json", "tsconfig.build.json", "package.json", "bin/build.js"];
+const CONFIGURATION = ["tsconfig.json", "package.json", "bin/build.js"];
 
 const BUNDLE_CONFIG = "scripts/package/bundle.config.ts";
 const CHART_SOURCES = [
@@ -54,26 +50,19 @@ const PARTS = {
     needs: [],
     build: () => run(BUNDLER, "--config", BUNDLE_CONFIG),
   },
-  modules: {
-    what: "the modules for tools and tests",
-    sources: COMPILED,
-    output: "src",
-    needs: [],
-    build: compileModules,
-  },
   charts: {
     what: "the layouts of the charts",
     sources: CHART_SOURCES,
     output: "chart-data.json",
-    needs: ["modules"],
-    build: () => run("build/scripts/diagrams/write-chart-data.js"),
+    needs: [],
+    build: () => run("scripts/diagrams/write-chart-data.ts"),
   },
   pages: {
     what: "the live page and the lab",
     sources: [...CHART_SOURCES, "src", "scripts/web"],
     output: "web",
-    needs: ["modules", "charts"],
-    build: () => run("build/scripts/web/write-pages.js"),
+    needs: ["charts"],
+    build: () => run("scripts/web/write-pages.ts"),
   },
 };
 
@@ -91,16 +80,16 @@ const LOCK_POLL_MS = 100;
 const LOCK_TIMEOUT_MS = 900_000;
 
 /**
- * Returns when these parts are up to date. Without a compiler (in a production installation), the
+ * Returns when these parts are up to date. Without the bundler (in a production installation), the
  * existing build is used.
  * @param names keys of `PARTS`; default: all
- * @throws Error if the build fails, or if there is neither a build nor a compiler
+ * @throws Error if the build fails, or if there is neither a build nor the bundler
  */
 function ensureBuilt(names = Object.keys(PARTS)) {
   for (const name of names) {
     if (isUsable(name)) continue;
-    if (!existsSync(COMPILER)) {
-      throw new Error(`Cannot build ${PARTS[name].what} without TypeScript: run npm ci first.`);
+    if (!existsSync(BUNDLER)) {
+      throw new Error(`Cannot build ${PARTS[name].what} without the bundler: run npm ci first.`);
     }
 
     ensureBuilt(PARTS[name].needs);
@@ -133,7 +122,7 @@ function buildForCommand([command, ...args]) {
   // `start` prints the address of the live page. Its charts take many times as long as the bundle,
   // so the servers do not wait for them. They read the page anew for each request.
   const startsServers = command === "start" && !args.includes("--help") && !args.includes("-h");
-  if (startsServers && !isUsable("pages") && existsSync(COMPILER)) {
+  if (startsServers && !isUsable("pages") && existsSync(BUNDLER)) {
     say("The servers start now. Their live page is built meanwhile, which can take a minute.");
     buildInBackground("pages");
   }
@@ -141,7 +130,7 @@ function buildForCommand([command, ...args]) {
 
 /** Builds a part in another process, which is stopped when this one exits. */
 function buildInBackground(name) {
-  // A process group of its own lets one signal reach the compiler or the script that it runs.
+  // A process group of its own lets one signal reach the script that it runs.
   const child = spawn(process.execPath, [__filename, name], {
     stdio: ["ignore", "ignore", "pipe"],
     detached: true,
@@ -153,7 +142,7 @@ function buildInBackground(name) {
   process.on("exit", () => {
     if (child.exitCode !== null || child.signalCode !== null) return;
     try {
-      // After another signal the compiler goes on for a while, perhaps beside the next build.
+      // After another signal the script goes on for a while, perhaps beside the next build.
       process.kill(-child.pid, "SIGKILL");
     } catch {
       // It has just ended, or the system has no process groups. Then it ends by itself.
@@ -167,7 +156,7 @@ function isUsable(name) {
 
   const stamp = readStamp(name);
   if (stamp === null) return false;
-  return !existsSync(COMPILER) || stamp === fingerprintOf(name);
+  return !existsSync(BUNDLER) || stamp === fingerprintOf(name);
 }
 
 /** Null if the part was never completed, is being built, or has lost its output. */
@@ -193,9 +182,9 @@ function buildPart(name) {
   const wasComplete = readStamp(name) !== null;
   say(`Building ${what}${wasComplete ? " again, because sources have changed" : ""}.`);
   rmSync(stamp, { force: true });
-  build({ wasComplete });
-
   mkdirSync(STAMPS, { recursive: true });
+  build();
+
   writeFileSync(stamp, fingerprint);
   say(`Built ${what} in ${Math.ceil((performance.now() - startMs) / 1000)} s.`);
 }
@@ -271,33 +260,6 @@ function isLockHeld() {
 function run(...script) {
   const result = spawnSync(process.execPath, script, { cwd: ROOT, encoding: "utf8" });
   if (result.status !== 0) throw new Error(`The build failed.\n${result.stdout}${result.stderr}`);
-}
-
-function compileModules({ wasComplete }) {
-  // The compiler skips the sources that this file lists as done, even if their output is gone or
-  // was torn when a build was stopped.
-  if (!wasComplete) rmSync(join(BUILD, ".tsbuildinfo"), { force: true });
-
-  run(COMPILER, "-p", join(ROOT, "tsconfig.build.json"));
-  removeStaleOutput();
-}
-
-/**
- * The compiler leaves behind the output of sources that were moved or deleted, and the package must
- * not ship it.
- */
-function removeStaleOutput() {
-  for (const folder of COMPILED) {
-    for (const file of readdirSync(join(BUILD, folder), { recursive: true })) {
-      const stem = /^(.*)\.(c?js|js\.map|d\.c?ts)$/.exec(file)?.[1];
-      if (stem === undefined) continue;
-
-      const source = join(ROOT, folder, stem);
-      if (!existsSync(`${source}.ts`) && !existsSync(`${source}.tsx`)) {
-        rmSync(join(BUILD, folder, file));
-      }
-    }
-  }
 }
 
 module.exports = { buildForCommand, ensureBuilt };

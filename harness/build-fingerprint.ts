@@ -1,17 +1,15 @@
-/** Tells whether two builds have the same servers. */
+/** Tells whether two checkouts have the same servers. */
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { sourcesIn } from "./checkout.ts";
 
-/** A hash of the compiled modules of src and spec in a folder such as `build`. */
-export function fingerprintOf(build: string): string {
+/** A hash of the sources in spec and src, apart from those of the web pages. */
+export function fingerprintOf(checkout: string): string {
   const hash = createHash("sha256");
 
-  for (const folder of ["spec", "src"]) {
-    const files = readdirSync(join(build, folder), { recursive: true, encoding: "utf8" });
-    for (const file of files.filter((name) => name.endsWith(".js")).sort()) {
-      hash.update(readFileSync(join(build, folder, file)));
-    }
+  for (const file of sourcesIn(checkout, ["spec", "src"]).sort()) {
+    if (!file.startsWith("src/web/")) hash.update(readFileSync(join(checkout, file)));
   }
   return hash.digest("hex").slice(0, 16);
 }

@@ -1,12 +1,10 @@
-/**
- * Locates files of the checkout, for tests that run from the sources and commands that run from
- * `build/`, and builds what they need.
- */
-import { existsSync } from "node:fs";
+/** Locates files of the checkout, and builds what tests and tools need. */
+import { existsSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-/** The nearest folder above this file that contains bin/build.js. */
+/** The nearest folder above that has bin/build.js. A replay may run this file below `build/`. */
 function findRoot(): URL {
   let directory = new URL("./", import.meta.url);
   while (!existsSync(new URL("bin/build.js", directory))) {
@@ -28,13 +26,19 @@ export function inCheckout(path: string): string {
   return fileURLToPath(new URL(path, ROOT));
 }
 
-/** The file that the compiler writes for a source, without bundling it. */
-export function compiledFileOf(source: string): string {
-  return `build/${source.replace(/\.ts$/, ".js")}`;
+/** The source files in these folders of a checkout, without the tests, by their paths in it. */
+export function sourcesIn(checkout: string, folders: readonly string[]): string[] {
+  return folders.flatMap((folder) =>
+    readdirSync(join(checkout, folder), { withFileTypes: true }).flatMap((entry) => {
+      const path = `${folder}/${entry.name}`;
+      if (!entry.isDirectory()) return /(?<!\.test)\.tsx?$/.test(path) ? [path] : [];
+      return entry.name === "node_modules" ? [] : sourcesIn(checkout, [path]);
+    }),
+  );
 }
 
 /** The parts of the build; bin/build.js says what each has. */
-export type BuildPart = "bundle" | "modules" | "charts" | "pages";
+export type BuildPart = "bundle" | "charts" | "pages";
 
 /**
  * Builds these parts now, unless they are up to date. That can take a minute, and blocks the

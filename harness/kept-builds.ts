@@ -1,6 +1,6 @@
 /**
- * A recording can be replayed only by the code that made it. So each fault run keeps the compiled
- * modules of its servers, under the fingerprint that its manifest names.
+ * A recording can be replayed only by the code that made it. So each fault run keeps the
+ * sources of its servers, under the fingerprint that its manifest names.
  *
  * They are kept in the user's cache, and not in the run's folder. Otherwise checking a run from
  * somebody else would execute that person's code.
@@ -20,11 +20,11 @@ import { join } from "node:path";
 import { sort } from "d3-array";
 import { fingerprintOf } from "./build-fingerprint.ts";
 import { CACHE } from "./cache.ts";
-import { inCheckout } from "./checkout.ts";
+import { inCheckout, sourcesIn } from "./checkout.ts";
 
-const BUILDS = join(CACHE, "builds");
+const BUILDS = join(CACHE, "sources");
 
-/** A build takes about 7 MB. Those that were used last are kept. */
+/** A build takes about 3 MB. Those that were used last are kept. */
 const MAX_BUILDS = 30;
 
 /** This file is written last, so a folder without it is incomplete. */
@@ -36,14 +36,14 @@ const FINGERPRINT = /^[0-9a-f]{16}$/;
 const REPLAYED_FOLDERS = ["spec", "src/common", "src/server"];
 const TOOL_FOLDERS = ["harness", "linearizability", "model-tests", "scripts", "src"];
 
-/** Keeps the servers' modules of a folder such as `build`, and returns their fingerprint. */
-export function keepBuild(build: string): string {
-  const fingerprint = fingerprintOf(build);
+/** Keeps the servers' sources of a checkout, and returns their fingerprint. */
+export function keepBuild(checkout: string): string {
+  const fingerprint = fingerprintOf(checkout);
   const folder = join(BUILDS, fingerprint);
 
   if (!existsSync(join(folder, COMPLETE))) {
     mkdirSync(folder, { recursive: true });
-    copyFolders(REPLAYED_FOLDERS, build, folder);
+    copyFolders(REPLAYED_FOLDERS, checkout, folder);
     writeFileSync(join(folder, COMPLETE), "");
   }
   utimesSync(folder, new Date(), new Date());
@@ -56,26 +56,27 @@ export function keepBuild(build: string): string {
   return fingerprint;
 }
 
-/** A folder like `build`. Disposing it removes it, unless it is the checkout's own. */
+/** A folder with sources. Disposing it removes it, unless it is the checkout itself. */
 export interface Modules extends Disposable {
   readonly folder: string;
 }
 
 /** This checkout's tools with the servers of that build; null if that build is not kept. */
 export function toolsWithBuild(fingerprint: string): Modules | null {
-  const own = inCheckout("build");
+  const own = inCheckout(".");
   if (fingerprintOf(own) === fingerprint) return { folder: own, [Symbol.dispose]: () => {} };
 
   const kept = join(BUILDS, fingerprint);
   if (!FINGERPRINT.test(fingerprint) || !existsSync(join(kept, COMPLETE))) return null;
 
   // Inside the checkout, the modules find its packages and its other files.
-  const folder = mkdtempSync(join(own, "recorded-"));
+  mkdirSync(inCheckout("build"), { recursive: true });
+  const folder = mkdtempSync(inCheckout("build/recorded-"));
   copyFolders(TOOL_FOLDERS, own, folder);
   copyFolders(REPLAYED_FOLDERS, kept, folder);
   return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) };
 }
 
 function copyFolders(names: readonly string[], from: string, to: string): void {
-  for (const name of names) cpSync(join(from, name), join(to, name), { recursive: true });
+  for (const file of sourcesIn(from, names)) cpSync(join(from, file), join(to, file));
 }

@@ -29,7 +29,7 @@ import { HISTORY_FILE, type Line } from "./history/format.ts";
 import { writeOf } from "./history/logged-writes.ts";
 import { openRun, serverPath } from "./history/run-folder.ts";
 
-const MAIN = inCheckout("build/linearizability/main.js");
+const MAIN = inCheckout("linearizability/main.ts");
 const folder = mkdtempSync(join(tmpdir(), "zoetrope-end-to-end-"));
 const original = join(folder, "run");
 

@@ -7,7 +7,7 @@ import { ensureBuilt } from "../harness/checkout.ts";
 
 export default function setup(project: TestProject): void {
   const build = (): void => {
-    ensureBuilt("bundle", "modules");
+    ensureBuilt("bundle");
 
     // The pages take longest to build, and only the tests of the whole system use them.
     if (project.name.endsWith("system")) ensureBuilt("pages");

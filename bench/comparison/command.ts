@@ -4,7 +4,6 @@
  * commit to the history in bench/baseline.json.
  */
 import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { UsageError } from "../../src/cli/command-line.ts";
 import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
 import { HAS_USAGE, NO_USAGE } from "../load/process-usage.ts";
@@ -20,6 +19,7 @@ import { HEADLINE_LOADS } from "./loads.ts";
 import { describeLoad, isBusy, measureFreeShare } from "./machine.ts";
 import { exitCodeOf, resultText } from "./report.ts";
 import { buildRevision, commitOf } from "./revision.ts";
+import "../../harness/pages/jsx.ts";
 
 /**
  * Compares the working tree with another revision, prints the result and writes it as JSON and
@@ -49,7 +49,7 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
 
   // The launcher starts a bundle. If one side runs without its launcher, the other must do so too.
   const isDirect = serverBuild !== null || slowdown !== null;
-  const build = (directory: string): string | null => (isDirect ? join(directory, "build") : null);
+  const build = (directory: string): string | null => (isDirect ? directory : null);
   const now = zoetrope(CHECKOUT, { build: serverBuild ?? build(CHECKOUT), slowdown });
   if (!HAS_USAGE) announce(NO_USAGE);
 

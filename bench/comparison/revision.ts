@@ -3,7 +3,7 @@
  * bench can run its servers. The folder is kept for later runs.
  *
  * The bench uses these files of the other revision, so they must keep their names: bin/build.js,
- * bin/zoetrope, and for a direct start build/src/cli/main.js.
+ * bin/zoetrope, and for a direct start src/cli/main.ts.
  */
 
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } from "node:fs";
@@ -83,7 +83,7 @@ export function commitOf(revision: string): string | null {
 function buildServer(directory: string): void {
   const script = join(directory, "bin", "build.js");
   const hasParts = /^ +bundle: \{$/m.test(readFileSync(script, "utf8"));
-  run(process.execPath, [script, ...(hasParts ? ["bundle", "modules"] : [])], directory);
+  run(process.execPath, [script, ...(hasParts ? ["bundle"] : [])], directory);
 }
 
 /** Links the packages of this checkout if they have the same versions, otherwise installs them. */

@@ -74,7 +74,7 @@ export const EVENTS: Readonly<Record<EventName, Event>> = {
   "wide-client": clientLibraries,
 };
 
-const SEEDER = fileURLToPath(new URL("./seed.js", import.meta.url));
+const SEEDER = fileURLToPath(new URL("./seed.ts", import.meta.url));
 const SEED_NODES = 1_000_000;
 const SEED_BYTES = 100;
 

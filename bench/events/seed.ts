@@ -1,6 +1,6 @@
 /**
  * Writes a snapshot from which the bench starts servers with a large tree: `node
- * build/bench/events/seed.js DIRECTORY COUNT BYTES`. It has `COUNT` znodes with `BYTES` bytes of
+ * bench/events/seed.ts DIRECTORY COUNT BYTES`. It has `COUNT` znodes with `BYTES` bytes of
  * data each, and both Zoetrope and Apache ZooKeeper can load it. This runs in its own process
  * because the tree needs much memory.
  */

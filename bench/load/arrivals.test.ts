@@ -9,7 +9,7 @@ const PER_SECOND = 20_000;
 
 /** The ms between the first 4,000 arrivals of a schedule. */
 async function gapsOf(seed: number): Promise<number[]> {
-  const worker = new Worker(inCheckout("build/bench/load/arrivals.js"));
+  const worker = new Worker(inCheckout("bench/load/arrivals.ts"));
   onTestFinished(async () => void (await worker.terminate()));
 
   const { port1, port2: port } = new MessageChannel();

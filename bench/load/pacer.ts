@@ -49,7 +49,7 @@ export class Pacer {
   }
 
   start(): void {
-    arrivals ??= new Worker(inCheckout("build/bench/load/arrivals.js"));
+    arrivals ??= new Worker(inCheckout("bench/load/arrivals.ts"));
     arrivals.unref();
 
     const { port1, port2: port } = this.#channel;

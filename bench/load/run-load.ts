@@ -4,7 +4,7 @@ import { execaNode } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import type { FromGenerator, GoOn, Job, Moment, OutcomeOf } from "./jobs/job.ts";
 
-const GENERATOR = inCheckout("build/bench/load/generator.js");
+const GENERATOR = inCheckout("bench/load/generator.ts");
 
 /** Time limit in ms for everything of unknown duration: creating znodes, opening sessions. */
 const BASE_TIMEOUT_MS = 120_000;

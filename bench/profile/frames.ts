@@ -25,6 +25,9 @@ export interface Frame {
 /** What V8 calls the time in which the event loop has nothing to do. */
 export const IDLE = "(idle)";
 
+/** What stands before the path of a file in its checkout or in the build. */
+const OWN_FOLDER = /^.*\/(build\/|(?=(src|spec|bench)\/))/;
+
 const sourceMaps = new Map<string, SourceMap | null>();
 
 export function frameOf({ functionName, url, lineNumber, columnNumber }: CallFrame): Frame {
@@ -40,7 +43,7 @@ export function frameOf({ functionName, url, lineNumber, columnNumber }: CallFra
     return { name, file, line: entry.originalLine + 1, isOwn };
   }
 
-  const file = url.replace(/^.*\/(node_modules|build)\//, "");
+  const file = url.replace(isOwn ? OWN_FOLDER : /^.*\/node_modules\//, "");
   return { name, file, line: lineNumber + 1, isOwn };
 }
 

@@ -1,9 +1,3 @@
-/**
- * `npm run check -- slowdowns` tests the bench. It compares this checkout with itself, once for
- * each slowdown of the catalogue, which is planted in one side and must be found, some of them with
- * their cause. Comparisons without a slowdown must find nothing.
- */
-import { join } from "node:path";
 import { Argument, Option } from "@commander-js/extra-typings";
 import { markdownTable } from "../../harness/doc-tables.ts";
 import { commandLine, integer, runTool, UsageError } from "../../src/cli/command-line.ts";
@@ -111,13 +105,13 @@ async function tryNone(loads: readonly LoadName[]): Promise<Trial> {
   return { bench: hasPassed ? "right" : "wrong", cells: ["none", measured.join("; "), result] };
 }
 
-/** Both sides run the single modules, because nothing can be planted in the bundle. */
+/** Both sides run the sources, because nothing can be planted in the bundle. */
 async function compareWithItself(
   slowdown: SlowdownName | null,
   loads: readonly LoadName[],
   isEnough?: (changes: readonly Change[]) => boolean,
 ): Promise<Compared> {
-  const options = { build: join(CHECKOUT, "build") };
+  const options = { build: CHECKOUT };
   const now = zoetrope(CHECKOUT, { ...options, slowdown });
   const before = zoetrope(CHECKOUT, options);
 

@@ -1,5 +1,5 @@
 /**
- * A fake server that shows the bench what sockets alone cost in Node: `node bare-socket-server.js
+ * A fake server that shows the bench what sockets alone cost in Node: `node bare-socket-server.ts
  * ZOO_CFG`. It answers each frame with the same getData reply and the frame's xid, with one write
  * per read. It has no session, no tree and no parsing beyond the frame, so no server on Node can be
  * faster.

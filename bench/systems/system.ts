@@ -100,8 +100,8 @@ export function tlsSettings(directory: string): readonly string[] {
   ];
 }
 
-const PROBE = new URL("../probe/server-probe.js", import.meta.url).href;
-const PLANTED = pathToFileURL(inCheckout("build/bench/slowdowns/plant.js")).href;
+const PROBE = new URL("../probe/server-probe.ts", import.meta.url).href;
+const PLANTED = pathToFileURL(inCheckout("bench/slowdowns/plant.ts")).href;
 
 export interface ZoetropeOptions {
   readonly name?: string;
@@ -109,10 +109,10 @@ export interface ZoetropeOptions {
   /** Directory in which each server writes a CPU profile when it stops. */
   readonly profileDir?: string | null;
 
-  /** The folder that contains src/cli/main.js; default: this checkout's build. */
+  /** A checkout whose sources the servers run, instead of the bundle. */
   readonly build?: string | null;
 
-  /** The name of a slowdown to plant (slowdowns/catalogue.ts); only in this checkout's build. */
+  /** The name of a slowdown to plant (slowdowns/catalogue.ts); only in this checkout. */
   readonly slowdown?: string | null;
 
   /** Whether to load the probe; default: true. */
@@ -123,11 +123,11 @@ export interface ZoetropeOptions {
 export function zoetrope(checkout: string, options: ZoetropeOptions = {}): MeasuredSystem {
   const { profileDir = null, slowdown = null, probe = true } = options;
   const directory = resolve(checkout);
-  const build = resolve(options.build ?? join(directory, "build"));
+  const build = resolve(options.build ?? directory);
   const isSlowedDown = slowdown !== null;
 
   // Users run the launcher. It starts a bundle, into which no slowdown can be
-  // injected, so a slowed server is started from its compiled entry point.
+  // injected, so a slowed server is started from its sources.
   const usesLauncher = !options.build && !isSlowedDown;
   const main = usesLauncher ? join(directory, "bin", "zoetrope") : entryOf(build);
   if (!existsSync(main))
@@ -153,6 +153,9 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Measu
       ipc: probe,
       env: {
         NODE_OPTIONS: nodeOptions.join(" "),
+
+        // The cache might have the sources of only one side of a comparison.
+        NODE_COMPILE_CACHE: "",
         ...(isSlowedDown ? { PLANTED_SLOWDOWN: slowdown } : {}),
       },
     }),
@@ -164,7 +167,7 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Measu
  * itself.
  */
 export function bareSocket(): MeasuredSystem {
-  const main = fileURLToPath(new URL("./bare-socket-server.js", import.meta.url));
+  const main = fileURLToPath(new URL("./bare-socket-server.ts", import.meta.url));
   return {
     name: "bare-socket",
     title: `A bare socket loop, Node ${process.version}`,

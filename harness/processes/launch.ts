@@ -2,7 +2,7 @@
  * The command lines with which tests start real processes: servers of Zoetrope and of Apache
  * ZooKeeper, the commands of bin/zoetrope, and Apache's shell.
  */
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { delimiter, dirname, join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../checkout.ts";
@@ -34,18 +34,13 @@ export type Launcher = (configFile: string) => Launch;
 
 const EXECUTABLE = inCheckout("bin/zoetrope");
 
-/** The entry point in a directory of compiled sources. */
-export function entryOf(build: string): string {
-  return join(build, "src", "cli", "main.js");
-}
-
-/** Whether the directory holds a compiled Zoetrope. */
-export function isBuild(directory: string): boolean {
-  return existsSync(entryOf(directory));
+/** The entry point among the sources of a checkout. */
+export function entryOf(checkout: string): string {
+  return join(checkout, "src", "cli", "main.ts");
 }
 
 interface ZoetropeOptions extends Pick<Launch, "env" | "ipc"> {
-  /** bin/zoetrope of a built checkout, or the entry point of a build; default: this checkout. */
+  /** bin/zoetrope of a built checkout, or an entry point; default: this checkout. */
   readonly main?: string;
 
   readonly nodeArgs?: readonly string[];
@@ -62,12 +57,15 @@ export function zoetropeLauncher({
   const PATH = `${dirname(process.execPath)}${delimiter}${process.env["PATH"]}`;
   const file = main ?? EXECUTABLE;
   const [command, ...args] =
-    file.endsWith(".js") || nodeArgs.length > 0 ? [process.execPath, ...nodeArgs, file] : [file];
+    /\.[jt]s$/.test(file) || nodeArgs.length > 0 ? [process.execPath, ...nodeArgs, file] : [file];
+
+  // Users run the bundle without the compile cache that tools pass on (bin/tool.js).
+  const cache = file.endsWith(".ts") ? {} : { NODE_COMPILE_CACHE: "" };
 
   return (configFile) => ({
     command,
     args: [...args, "server", configFile],
-    env: { ZOETROPE_SKIP_BUILD: "1", PATH, ...env },
+    env: { ZOETROPE_SKIP_BUILD: "1", PATH, ...cache, ...env },
     ipc,
   });
 }

@@ -14,7 +14,6 @@ import { defaultApache } from "./installed.ts";
 import {
   apacheLauncher,
   entryOf,
-  isBuild,
   type Launcher,
   type ServerKind,
   zoetropeLauncher,
@@ -32,7 +31,7 @@ export interface System {
   /** Set for a release of Apache ZooKeeper, for tools that start it with their own JVM options. */
   readonly classPath?: string;
 
-  /** Set for Zoetrope: the folder with the compiled modules of its servers. */
+  /** Set for Zoetrope: the checkout with the sources of its servers. */
   readonly build?: string;
 
   /** Whether another program stands between this process and the server. */
@@ -66,7 +65,10 @@ export function peerOption(purpose = "the servers to test instead of Zoetrope's"
 
 export const SYSTEM_OPTIONS = {
   peer: peerOption().conflicts(["command", "image"]),
-  serverBuild: new Option("--server-build <dir>", "run the servers from this build of Zoetrope")
+  serverBuild: new Option(
+    "--server-build <dir>",
+    "run the servers from the sources in this checkout",
+  )
     .argParser(buildIn)
     .conflicts(["command", "image"]),
   command: new Option(
@@ -114,7 +116,7 @@ export function systemOf({
       main: serverBuild === undefined ? inCheckout("build/bundle/main.js") : entryOf(serverBuild),
       ipc: true,
     });
-    const build = serverBuild ?? inCheckout("build");
+    const build = serverBuild ?? inCheckout(".");
     return { ...common, name: "Zoetrope", kind: peer, launcher, build };
   }
 
@@ -217,9 +219,6 @@ function inContainer(image: string, line: string): Launcher {
 
 /** Parses the argument of --server-build. */
 function buildIn(directory: string): string {
-  if (isBuild(directory)) return resolve(directory);
-  throw new InvalidArgumentError(
-    "That directory has no build of a server. Make one with: tsc -p " +
-      "tsconfig.build.json --outDir DIRECTORY",
-  );
+  if (existsSync(entryOf(directory))) return resolve(directory);
+  throw new InvalidArgumentError("That directory is not a checkout of Zoetrope.");
 }

@@ -17,7 +17,7 @@ import { checkByZxids } from "./zxid-check/zxid-check.ts";
 const SERVERS = [1, 2, 3];
 
 /** The data is generated in another process, so that its memory does not count. */
-const GENERATOR_PROGRAM = fileURLToPath(new URL("./self-test/speed-data.js", import.meta.url));
+const GENERATOR_PROGRAM = fileURLToPath(new URL("./self-test/speed-data.ts", import.meta.url));
 
 /** @returns an exit code: 0 if both judged their valid histories as valid */
 export function measureSpeed(print: (line: string) => void): number {

@@ -17,6 +17,7 @@ import { operationOf, summaryOf } from "../checker/verdict/summary.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { type ChartsOf, replayLinkOf, writeReplay } from "./replay-page.ts";
 import { prepareReplay } from "./replay-subjects.ts";
+import "../../harness/pages/jsx.ts";
 
 export const PAGE_FILE = "index.html";
 export const JSON_FILE = "report.json";

@@ -94,7 +94,7 @@ export async function prepareReplay(
   if (violations.length === 0) return null;
 
   // The verdict does not depend on this. If it fails, it says why on stderr.
-  const program = inCheckout("build/scripts/replay/main.js");
+  const program = inCheckout("scripts/replay/main.ts");
   const options = { nodeOptions: [], stderr: "inherit", reject: false } as const;
   const { failed, stdout } = await execaNode(program, [run, "--for-report"], options);
 

@@ -4,8 +4,8 @@ import { inCheckout } from "../../harness/checkout.ts";
 /** Enough to reach `Server.step` from the deepest call. */
 const MAX_FRAMES = 60;
 
-/** What stands between the checkout and `src` in the path of a compiled module. */
-const BUILD_FOLDER = /\bbuild\/(recorded-\w+\/)?/;
+/** What stands between the checkout and `src` in the path of a kept build. */
+const BUILD_FOLDER = /\bbuild\/recorded-\w+\//;
 
 /** Captures the running functions. That is cheap, because they are formatted only on demand. */
 export function captureStack(): Error {

@@ -51,7 +51,7 @@ function prepare({ folder, manifest }: RunFolder): Modules | StepCheck | null {
 }
 
 function argsOf(modules: Modules, run: RunFolder): string[] {
-  return [join(modules.folder, "linearizability/steps/main.js"), "--", run.folder!];
+  return [join(modules.folder, "linearizability/steps/main.ts"), "--", run.folder!];
 }
 
 interface Ended {

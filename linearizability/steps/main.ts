@@ -4,14 +4,12 @@ import { openRun } from "../history/run-folder.ts";
 import "./transitions.ts";
 
 const command = commandLine(
-  "node build/linearizability/steps/main.js",
+  "node linearizability/steps/main.ts",
   "Checks the recorded steps of a run's servers. npm run check:linearizability starts this.",
 ).argument("<run>", "the folder of a run");
 
 await runTool(command, async (run) => {
-  // The server's modules are loaded only now, when their hot handlers are watched, and their stack
-  // traces name the lines of the sources.
-  process.setSourceMapsEnabled(true);
+  // The server's modules are loaded only now, when their hot handlers are watched.
   const { checkSteps } = await import("./step-check.ts");
 
   process.stdout.write(`${JSON.stringify(checkSteps(openRun(run)))}\n`);

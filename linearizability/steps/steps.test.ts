@@ -127,12 +127,12 @@ const BUGS = [
 ];
 
 test.for(BUGS)("the check and the replay find the wrong step: $name", async (bug) => {
-  const copy = new MutantCheckout({ hasSourceMaps: true });
+  const copy = new MutantCheckout();
   const directory = await copy.with({ ...bug, check: "faults" } as SourceMutant, () =>
-    record("none", join(copy.directory, "build")),
+    record("none", copy.directory),
   );
   const command = (program: string) =>
-    execaNode(inCheckout(`build/${program}/main.js`), [directory], { reject: false });
+    execaNode(inCheckout(`${program}/main.ts`), [directory], { reject: false });
 
   // The copy no longer has the bug, so both commands need the build that the run has kept.
   const check = await command("linearizability");

@@ -12,7 +12,7 @@ const PAGE = readFileSync(inCheckout("docs/model-based-tests.md"), "utf8");
 const EXAMPLES = [...PAGE.matchAll(/^\$ npm run check -- model-based (.*)\n([^`]*)\n```/gm)];
 
 async function output(...args: string[]): Promise<string> {
-  return (await execaNode(inCheckout("build/model-tests/model-based/main.js"), args)).stdout;
+  return (await execaNode(inCheckout("model-tests/model-based/main.ts"), args)).stdout;
 }
 
 test("the command prints what docs/model-based-tests.md shows", async () => {

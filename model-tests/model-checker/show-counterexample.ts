@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Model } from "./model.ts";
 import { printTrace } from "./print-trace.ts";
 import type { Counterexample } from "./trace.ts";
+import "../../harness/pages/jsx.ts";
 
 /** The help text of the option `--diagrams`, whose value is passed to `counterexamplePrinter`. */
 export const DIAGRAMS_HELP =

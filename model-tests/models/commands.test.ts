@@ -10,9 +10,9 @@ const folder = mkdtempSync(join(tmpdir(), "zoetrope-checker-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const run = (...args: string[]) =>
-  execa("node", [inCheckout("build/model-tests/models/main.js"), ...args], { reject: false });
+  execa("node", [inCheckout("model-tests/models/main.ts"), ...args], { reject: false });
 const runMutants = (...args: string[]) =>
-  execa("node", [inCheckout("build/scripts/mutants/main.js"), ...args], { reject: false });
+  execa("node", [inCheckout("scripts/mutants/main.ts"), ...args], { reject: false });
 
 test("a search ends with its counts and its verdict", async () => {
   const { stdout, exitCode } = await run("identity/3 servers");

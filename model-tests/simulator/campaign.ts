@@ -56,7 +56,7 @@ export interface Steering {
   report(): boolean;
 }
 
-const PLAIN_WORKER: WorkerScript = { url: new URL("./worker.js", import.meta.url) };
+const PLAIN_WORKER: WorkerScript = { url: new URL("./worker.ts", import.meta.url) };
 
 export interface CampaignOptions {
   /** The first seed. */

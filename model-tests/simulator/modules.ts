@@ -1,28 +1,28 @@
-/** The compiled modules of which the simulator consists. */
+/** The modules of which the simulator consists. */
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { inCheckout, sourcesIn } from "../../harness/checkout.ts";
+import { CheckoutCopy } from "../../harness/checkout-copy.ts";
 
 /** `model-tests`, and all layers that it may import. */
 export const SIMULATOR_LAYERS = ["spec", "src", "harness", "linearizability", "model-tests"];
 
-/** What a `CheckoutCopy` needs to run the simulator. */
-export const SIMULATOR_BUILD = [
-  ...SIMULATOR_LAYERS.map((layer) => `build/${layer}`),
-  "package.json",
-];
+/** A static import or re-export of one of our files. Node does not load those of types alone. */
+const IMPORT = /^(?:import|export) (?!type )(?:[^";]* from )?"(\.[^"]*)"/gm;
 
-/** The source files whose modules this one loads, directly or not, in the build of the checkout. */
+/** A copy of what the simulator needs to run. */
+export function copyOfSimulator(): CheckoutCopy {
+  return new CheckoutCopy([...sourcesIn(inCheckout("."), SIMULATOR_LAYERS), "package.json"]);
+}
+
+/** The files of the checkout that this one loads, directly or not. */
 export function filesLoadedBy(entry: string): Set<string> {
   const files = new Set([entry]);
 
   // A set is iterated in the order of insertion, including what is added meanwhile.
   for (const file of files) {
-    const module = inCheckout(compiledFileOf(file));
-    const code = existsSync(module) ? readFileSync(module, "utf8") : "";
-    for (const [, path] of code.matchAll(/(?:from|import) "(\.[^"]*)\.js"/g)) {
-      files.add(join(dirname(file), `${path}.ts`));
-    }
+    const code = existsSync(inCheckout(file)) ? readFileSync(inCheckout(file), "utf8") : "";
+    for (const [, path] of code.matchAll(IMPORT)) files.add(join(dirname(file), path!));
   }
   return files;
 }

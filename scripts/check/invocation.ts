@@ -32,7 +32,7 @@ export function invocationOf(
   }
 
   if ("program" in check) {
-    const main = inCheckout(`build/${check.program}/main.js`);
+    const main = inCheckout(`${check.program}/main.ts`);
     const given = args.length > 0 ? args : (check.args?.(extent) ?? []);
     return { file: process.execPath, args: [main, ...given] };
   }

@@ -39,7 +39,7 @@ test.each([
 test.each([
   ["a.md", "ls ./home/x and https://host/work/x.md"],
   ["a.md", "`npm test`, `npm run check -- --stage static`, `npm run check -- proof`"],
-  ["docs/a.md", "[disk.ts](../src/host/disk.ts), src/host, build/src/host/disk.js, `*.test.ts`"],
+  ["docs/a.md", "[disk.ts](../src/host/disk.ts), src/host, `*.test.ts`"],
   ["a.ts", 'write("src/example.ts");'],
 ])("in %s, %s is allowed", (file, text) => {
   expect(found(file, text)).toEqual([]);

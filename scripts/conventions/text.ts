@@ -105,14 +105,14 @@ function rulesFor(files: Files): Rule[] {
       unless: (name) => CHECKS.some((check) => check.name === name),
     },
 
-    // A path from the root, to a source or to its compiled form; not a glob.
+    // A path from the root; not a glob.
     {
       ...missingFile,
       pattern: new RegExp(
         String.raw`(?<![\w./-])(build/)?(${TOP_FOLDERS})/[\w./-]*\w(?![\w./-]*[*{])`,
         "g",
       ),
-      unless: (path) => exists(path.replace(/^build\/|\.js$/g, "")),
+      unless: (path) => exists(path),
     },
 
     // The name of a file, alone or with some of its folders.

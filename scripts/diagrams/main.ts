@@ -5,7 +5,7 @@
 import { pathToFileURL } from "node:url";
 import { inCheckout } from "../../harness/checkout.ts";
 import { commandLine, runTool } from "../../src/cli/command-line.ts";
-import { COMMITTED, drawnFiles, writeFiles } from "./files.ts";
+import "../../harness/pages/jsx.ts";
 
 const command = commandLine(
   "npm run diagrams --",
@@ -14,6 +14,8 @@ const command = commandLine(
 );
 
 await runTool(command, async () => {
+  const { COMMITTED, drawnFiles, writeFiles } = await import("./files.ts");
+
   console.log("Drawing the charts. Those that have changed take a few seconds each.");
   let isComplete = true;
   const { files } = await drawnFiles(undefined, ({ message }) => {

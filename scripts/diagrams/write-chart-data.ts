@@ -3,7 +3,8 @@
  * The web pages that show charts embed it.
  */
 import { writeFileSync } from "node:fs";
-import { CHART_DATA_FILE } from "../../harness/pages/viewer-document.tsx";
-import { drawnChartData } from "./files.ts";
+import "../../harness/pages/jsx.ts";
 
+const { CHART_DATA_FILE } = await import("../../harness/pages/viewer-document.tsx");
+const { drawnChartData } = await import("./files.ts");
 writeFileSync(CHART_DATA_FILE, JSON.stringify((await drawnChartData()).chartData));

@@ -27,9 +27,9 @@ export interface Trial {
   readonly diagrams?: string | undefined;
 }
 
-export const SIMULATE = "build/model-tests/simulator/main.js";
-export const FAULTS = "build/linearizability/faults/main.js";
-const OPERATORS = "build/model-tests/operators/main.js";
+export const SIMULATE = "model-tests/simulator/main.ts";
+export const FAULTS = "linearizability/faults/main.ts";
+const OPERATORS = "model-tests/operators/main.ts";
 
 /** A mutant can cause an endless loop. No check takes this long otherwise. */
 const TIMEOUT_MS = 30 * 60_000;
@@ -81,7 +81,7 @@ async function runSearch(
   search: string,
 ): Promise<string | null> {
   const property = search === mutant.check ? mutant.breaks : undefined;
-  const text = await outputOf(directory, "build/model-tests/models/main.js", [
+  const text = await outputOf(directory, "model-tests/models/main.ts", [
     search,
     ...(property === undefined ? [] : [`--property=${property}`]),
     ...(diagrams === undefined ? [] : [`--diagrams=${diagrams}`]),
@@ -98,7 +98,7 @@ async function runSearch(
  * Returns what the counterexample of the proof breaks. A claim that is only unproved is no kill.
  */
 async function runProof({ directory }: Trial): Promise<string | null> {
-  const text = await outputOf(directory, "build/model-tests/proof/main.js", ["--quick"]);
+  const text = await outputOf(directory, "model-tests/proof/main.ts", ["--quick"]);
   return /^ +(?:But|This breaks|breaks) +(.+?)(?: for .*|\.)$/m.exec(text)?.[1] ?? null;
 }
 
@@ -120,7 +120,7 @@ async function runOperators({ directory, options }: Trial): Promise<string | nul
 
 /** Returns the first harm that a case of the check `crowds` reports. */
 async function runCrowd({ directory }: Trial, name: string): Promise<string | null> {
-  const text = await outputOf(directory, "build/test/crowds/main.js", [name]);
+  const text = await outputOf(directory, "test/crowds/main.ts", [name]);
   return /^FAIL.*\n +(.*)/m.exec(text)?.[1] ?? null;
 }
 
@@ -273,7 +273,7 @@ async function violationsOfFaultRun({ directory, mutant }: Trial): Promise<strin
 
   // The checker uses parts of the server, so it must not have the mutant.
   // Its verdict "unknown" has the exit code 2, and only means that this run has not shown the bug.
-  const checker = inCheckout("build/linearizability/main.js");
+  const checker = inCheckout("linearizability/main.ts");
   const { stdout: text } = await execaNode(checker, [`--under=${directory}/runs`], {
     reject: false,
   });

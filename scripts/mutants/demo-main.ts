@@ -9,7 +9,6 @@ import { inCheckout } from "../../harness/checkout.ts";
 import { argsOf } from "../../harness/processes/shell.ts";
 import { MANIFEST_FILE, RunManifest } from "../../linearizability/history/format.ts";
 import { openRun, runsUnder } from "../../linearizability/history/run-folder.ts";
-import { writeAllRuns } from "../../linearizability/report/all-runs.tsx";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { formatTable } from "../../src/cli/table.ts";
@@ -17,8 +16,9 @@ import { quoted } from "../../src/common/untrusted-text.ts";
 import { mutantsOf, type SourceMutant } from "./catalog.ts";
 import { FAULTS, faultRunOf } from "./checks.ts";
 import { MutantCheckout } from "./mutant-checkout.ts";
+import "../../harness/pages/jsx.ts";
 
-const CHECKER = inCheckout("build/linearizability/main.js");
+const CHECKER = inCheckout("linearizability/main.ts");
 const BUGS = mutantsOf("processes");
 
 /** The checker's exit code for a violation. */
@@ -57,6 +57,7 @@ await runTool(command, async (name, { out, run: program }) => {
   console.log("\nThe checker knows nothing about the bug. It now checks the recorded run.\n");
   const options = { stdio: "inherit", reject: false } as const;
   const { exitCode } = await execaNode(CHECKER, [run, `--under=${out}`], options);
+  const { writeAllRuns } = await import("../../linearizability/report/all-runs.tsx");
   if (out === DEFAULT_OUT) writeAllRuns(dirname(out));
   if (exitCode === VIOLATION) return 0;
 
@@ -75,7 +76,7 @@ async function record(
   process.once("exit", () => rmSync(staging, { recursive: true, force: true }));
 
   // The run's own exit code does not say what the history shows.
-  const copy = new MutantCheckout({ hasSourceMaps: true });
+  const copy = new MutantCheckout();
   const withProgram = [
     ...faultRunOf(bug).filter((arg) => !/^--(workload|load)=/.test(arg)),
     `--run=${program}`,

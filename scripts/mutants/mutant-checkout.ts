@@ -5,8 +5,9 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { execaSync } from "execa";
-import { compiledFileOf } from "../../harness/checkout.ts";
-import { CheckoutCopy, compile } from "../../harness/checkout-copy.ts";
+import { inCheckout, sourcesIn } from "../../harness/checkout.ts";
+import { CheckoutCopy } from "../../harness/checkout-copy.ts";
+import { compile } from "../../harness/compile.ts";
 import { BUNDLE, COMMAND } from "../package/entries.ts";
 import { mutatedSources, type SourceMutant } from "./catalog.ts";
 
@@ -25,7 +26,6 @@ const COPIED = [
   "README.md",
   "package.json",
   "tsconfig.json",
-  "tsconfig.build.json",
   "vitest.config.ts",
 ];
 
@@ -36,13 +36,23 @@ export function validateMutant(mutant: SourceMutant): void {
 
 export class MutantCheckout extends CheckoutCopy {
   /** With `withGit`, the copy is a repository whose only commit has no mutant. */
-  constructor({ withGit = false, hasSourceMaps = false } = {}) {
-    super(COPIED, { hasSourceMaps });
+  constructor({ withGit = false } = {}) {
+    // Tests import these tools. Their own tests say nothing about a mutant.
+    super([...COPIED, ...sourcesIn(inCheckout("."), ["bench", "scripts"])]);
 
-    // `bin/zoetrope` must run the compiled modules, in which mutants are planted. The bundle has no
+    // `bin/zoetrope` must run the sources, in which mutants are planted. The bundle has no
     // mutants, so it is removed: nothing can then run it unnoticed.
     rmSync(join(this.directory, BUNDLE), { recursive: true, force: true });
-    this.write(COMMAND.bundled, `import "../../${compiledFileOf(COMMAND.source)}";\n`);
+
+    // Servers are started without the compile cache, but these need it.
+    const cache = JSON.stringify(
+      process.env["NODE_COMPILE_CACHE"] ?? join(this.directory, "build"),
+    );
+    this.replace(
+      COMMAND.bundled,
+      `process.getBuiltinModule("module").enableCompileCache(${cache});
+      await import("../../${COMMAND.source}");`,
+    );
 
     if (!withGit) return;
     const git = (...args: string[]) => execaSync("git", args, { cwd: this.directory });

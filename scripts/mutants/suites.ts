@@ -148,7 +148,7 @@ function program(check: string, folder: string, args: readonly string[]): Suite 
     name: [check, ...args].join(" "),
 
     async run(directory) {
-      const { failed, output } = await runNode(directory, `build/${folder}/main.js`, args);
+      const { failed, output } = await runNode(directory, `${folder}/main.ts`, args);
       return failed ? { finding: findingIn(output), part: suite, rest: null } : null;
     },
   };

@@ -5,7 +5,7 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { chunksOf, type Entry, EXPORTS } from "./entries.ts";
 
 /** The source of the package's README.md. */
@@ -25,11 +25,11 @@ export async function writeClientPackage(output: string): Promise<void> {
 
   const entries = [EXPORTS["."]!, EXPORTS["./recipes"]!];
   const chunks = chunksOf(entries);
-  const modules = (await sourcesOf(entries)).map(compiledFileOf);
+  const sources = await sourcesOf(entries);
   const files = [
     ...chunks.flatMap((chunk) => [chunk, `${chunk}.map`]),
-    ...modules.flatMap((file) =>
-      [".cjs", ".d.ts", ".d.cts"].map((end) => file.replace(/\.js$/, end)),
+    ...sources.flatMap((file) =>
+      [".cjs", ".d.ts", ".d.cts"].map((end) => `build/${file.replace(/\.ts$/, end)}`),
     ),
   ];
 

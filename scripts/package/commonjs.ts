@@ -1,12 +1,12 @@
 /**
- * Writes a CommonJS twin of every exported module and of its types beside it in `build/`, for Jest
+ * Writes a CommonJS twin of every exported module and of its types into `build/`, for Jest
  * and for TypeScript that compiles to CommonJS. Node itself loads the bundle even for `require`,
  * so that a process has one copy.
  */
-import { copyFileSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { copyFileSync, existsSync, globSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "rolldown";
-import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { EXPORTS } from "./entries.ts";
 
 /** The dependencies that Jest could not load, so their code is included. */
@@ -22,11 +22,11 @@ const REQUIRE_EXPORT = "module.exports";
 const entryFileNames = ({ name }: { readonly name: string }) =>
   `${name.replace(/^.*node_modules/, "_virtual")}.cjs`;
 
-/** Writes the `.cjs` and `.d.cts` files. The ES modules and their `.d.ts` files must exist. */
+/** Writes the `.cjs` and `.d.cts` files. The `.d.ts` files must exist. */
 export async function writeCommonJs(): Promise<void> {
   const root = inCheckout("build");
   await build({
-    input: Object.values(EXPORTS).map(({ source }) => inCheckout(compiledFileOf(source))),
+    input: Object.values(EXPORTS).map(({ source }) => inCheckout(source)),
     platform: "node",
     external: (id) =>
       !ONLY_ESM.some((name) => id.startsWith(name)) && !/^(\.|\/|[A-Za-z]:\\)/.test(id),
@@ -39,7 +39,7 @@ export async function writeCommonJs(): Promise<void> {
       dynamicImportInCjs: false,
       dir: root,
       preserveModules: true,
-      preserveModulesRoot: root,
+      preserveModulesRoot: inCheckout("."),
       entryFileNames,
       footer: ({ exports }) =>
         exports.includes(REQUIRE_EXPORT) ? `module.exports = exports["${REQUIRE_EXPORT}"];` : "",
@@ -52,10 +52,14 @@ export async function writeCommonJs(): Promise<void> {
     copyFileSync(licence, join(root, "_virtual", name, "LICENSE"));
   }
 
-  // Each declaration file must import files of its own module system.
-  for (const file of readdirSync(root, { recursive: true, encoding: "utf8" })) {
-    if (!file.endsWith(".d.ts")) continue;
+  // The package must not ship what is left of sources that were moved or deleted.
+  for (const file of globSync("{spec,src}/**/*.{cjs,d.ts,d.cts}", { cwd: root })) {
+    const source = inCheckout(file.replace(/\.(cjs|d\.c?ts)$/, ".ts"));
+    if (!existsSync(source)) rmSync(join(root, file));
+  }
 
+  // Each declaration file must import files of its own module system.
+  for (const file of globSync("{spec,src}/**/*.d.ts", { cwd: root })) {
     const types = withoutPrivateMarks(readFileSync(join(root, file), "utf8"));
     const importing = (extension: string) =>
       types.replace(/("\.[^"]*)\.[jt]s"/g, `$1${extension}"`);

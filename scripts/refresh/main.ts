@@ -15,6 +15,7 @@ import { formatTable } from "../../src/cli/table.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf } from "../diagrams/coverage.ts";
 import { SpecPlaces } from "../diagrams/spec-places.ts";
 import { PICTURES, type Picture, pathOf } from "./pictures.ts";
+import "../../harness/pages/jsx.ts";
 
 interface Artifact {
   readonly name: string;
@@ -108,7 +109,7 @@ await runTool(command, async (names) => {
 /** Runs the program in this folder of the checkout, and shows its output. */
 async function succeeds(folder: string, ...args: string[]): Promise<boolean> {
   const options = { cwd: inCheckout("."), stdio: "inherit", reject: false } as const;
-  const { failed } = await execaNode(inCheckout(`build/${folder}/main.js`), args, options);
+  const { failed } = await execaNode(inCheckout(`${folder}/main.ts`), args, options);
   return !failed;
 }
 

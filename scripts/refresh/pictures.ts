@@ -85,14 +85,10 @@ function inWorkspace(name: string): string {
 /** @returns the path of the page with the results */
 async function runBench(name: string, options: readonly string[]): Promise<string> {
   const out = inWorkspace(`${name}.json`);
-  const { failed } = await execaNode(
-    inCheckout("build/bench/main.js"),
-    [...options, "--out", out],
-    {
-      stdio: "inherit",
-      reject: false,
-    },
-  );
+  const { failed } = await execaNode(inCheckout("bench/main.ts"), [...options, "--out", out], {
+    stdio: "inherit",
+    reject: false,
+  });
   if (failed) throw new UsageError(`The bench failed, so the picture ${name} stays as it is.`);
 
   return inWorkspace(`${name}.html`);

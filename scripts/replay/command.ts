@@ -67,9 +67,9 @@ async function replayRun(path: string, options: Options): Promise<number> {
   const processes = processesOf(run);
   const report = reportPath(run.folder!);
 
-  const { build, buildFolder = inCheckout("build") } = run.manifest;
-  const isChanged = !options.hasRecordedCode && build !== fingerprintOf(inCheckout("build"));
-  const isOwnRun = buildFolder === inCheckout("build") && !options.forReport;
+  const { build, buildFolder = inCheckout(".") } = run.manifest;
+  const isChanged = !options.hasRecordedCode && build !== fingerprintOf(inCheckout("."));
+  const isOwnRun = buildFolder === inCheckout(".") && !options.forReport;
   const { code = isOwnRun ? "checkout" : "recorded" } = options;
   if (isChanged && code === "recorded") return replayWithRecordedCode(run, options);
 
@@ -148,7 +148,7 @@ async function replayWithRecordedCode(run: RunFolder, options: Options): Promise
   ];
 
   if (!forReport) warn("The servers run the code that made this run, and not this checkout's.");
-  const program = join(modules.folder, "scripts/replay/main.js");
+  const program = join(modules.folder, "scripts/replay/main.ts");
   const { exitCode = 2 } = await execaNode(program, [...args, "--", run.folder!], {
     stdio: "inherit",
     reject: false,

@@ -2,6 +2,7 @@
 import { Option } from "@commander-js/extra-typings";
 import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
 import "../../linearizability/steps/transitions.ts";
+import "../../harness/pages/jsx.ts";
 
 const command = commandLine(
   "npm run replay --",
@@ -32,9 +33,7 @@ const command = commandLine(
   .addOption(new Option("--has-recorded-code", "these modules are the recorded ones").hideHelp());
 
 await runTool(command, async (runs, options) => {
-  // The server's modules are loaded only now, when their hot handlers are watched, and their stack
-  // traces name the lines of the sources.
-  process.setSourceMapsEnabled(true);
+  // The server's modules are loaded only now, when their hot handlers are watched.
   const { replayRuns } = await import("./command.ts");
   return replayRuns(runs, options);
 });

@@ -51,7 +51,7 @@ beforeAll(async () => {
 }, 120_000);
 
 const replayCommand = (...args: string[]) =>
-  execaNode(inCheckout("build/scripts/replay/main.js"), args, { all: true, reject: false });
+  execaNode(inCheckout("scripts/replay/main.ts"), args, { all: true, reject: false });
 
 /** A copy of the run, and the recording of its first process. */
 function copyOfRun() {

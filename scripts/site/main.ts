@@ -6,6 +6,7 @@ import { messageOf } from "../../src/common/errors.ts";
 import { installGenerator } from "./generator.ts";
 import { SiteError } from "./page.ts";
 import { serveSite } from "./serve.ts";
+import "../../harness/pages/jsx.ts";
 
 const command = commandLine(
   "npm run docs --",

@@ -1,5 +1,6 @@
 /** The part `pages` of bin/build.js: writes the live page and the lab. */
 import { inCheckout } from "../../harness/checkout.ts";
-import { writePages } from "./build.ts";
+import "../../harness/pages/jsx.ts";
 
+const { writePages } = await import("./build.ts");
 await writePages(inCheckout("build/web"));

@@ -51,12 +51,12 @@ export const LIBRARIES: readonly Library[] = [
   {
     name: "zoetrope",
     lacks: [],
-    prepare: () => prepareNode("Zoetrope's own client", "zoetrope-main.js"),
+    prepare: () => prepareNode("Zoetrope's own client", "zoetrope-main.ts"),
   },
   {
     name: "node-zookeeper-client",
     lacks: ["TLS", "SASL", "read-only mode"],
-    prepare: () => prepareNode("node-zookeeper-client 1.1.3", "node-zookeeper-client-main.js"),
+    prepare: () => prepareNode("node-zookeeper-client 1.1.3", "node-zookeeper-client-main.ts"),
   },
   {
     name: "go",
@@ -111,8 +111,8 @@ async function prepareJava(scratch: string): Promise<Program> {
 }
 
 function prepareNode(title: string, file: string): Promise<Program> {
-  const compiled = join(import.meta.dirname, "conversations", file);
-  return Promise.resolve({ title, command: process.execPath, args: [compiled] });
+  const program = join(import.meta.dirname, "conversations", file);
+  return Promise.resolve({ title, command: process.execPath, args: [program] });
 }
 
 async function prepareCompiled(title: string, language: string): Promise<Program> {

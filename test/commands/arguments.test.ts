@@ -26,14 +26,14 @@ const NAMES = [
 const DATA_COMMANDS = ["backup", "restore", "inspect", "compare", "cut", "salvage"];
 
 /**
- * The last two stand for all npm scripts: the one that is not compiled, and one of those that share
+ * The last two stand for all npm scripts: the build, and one of those that share
  * `runTool`.
  */
 const COMMANDS: readonly (readonly string[])[] = [
   ...[...NAMES, ...DATA_COMMANDS].map((name) => ["bin/zoetrope", name]),
   ["bin/zoetrope"],
   ["bin/build.js"],
-  ["build/scripts/check/main.js"],
+  ["scripts/check/main.ts"],
 ];
 
 interface Outcome {
@@ -138,7 +138,9 @@ test("every npm script and every check parses its arguments and prints its usage
     readonly scripts: Readonly<Record<string, string>>;
   };
   const modules = [
-    ...Object.values(scripts).flatMap((script) => /node build\/(\S+)\.js/.exec(script)?.[1] ?? []),
+    ...Object.values(scripts).flatMap(
+      (script) => /node (?:bin\/tool\.js )?(\S+)\.ts/.exec(script)?.[1] ?? [],
+    ),
     ...CHECKS.flatMap((check) => ("program" in check ? `${check.program}/main` : [])),
   ];
 

@@ -1,4 +1,4 @@
-/** What bin/build.js builds and says, in a checkout whose compiler and other tools do nothing. */
+/** What bin/build.js builds and says, in a checkout whose bundler and other tools do nothing. */
 import { once } from "node:events";
 import {
   cpSync,
@@ -16,39 +16,31 @@ import { execaNode } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 
-const COMPILER = "node_modules/@typescript/native/bin/tsc";
 const BUNDLER = "node_modules/rolldown/bin/cli.mjs";
-const LAYOUT = "build/scripts/diagrams/write-chart-data.js";
+const LAYOUT = "scripts/diagrams/write-chart-data.ts";
 const COMMAND = "build/bundle/main.js";
 
 const FILES = {
   "package.json": "{}",
   "tsconfig.json": "{}",
-  "tsconfig.build.json": JSON.stringify({ include: ["src", "test"] }),
   "spec/chart.ts": "",
   "src/common/charts/table.ts": "",
   "src/server/server.ts": "",
   "src/web/page.ts": "",
   "harness/checkout.ts": "",
   "model-tests/model-based/untaken.ts": "",
-  "test/helper.ts": "",
   "scripts/diagrams/layout.ts": "",
   "scripts/package/bundle.config.ts": "",
   "scripts/package/entries.ts": "",
-  "scripts/web/build.ts": "",
-  [COMPILER]: "",
+  "scripts/web/write-pages.ts": "",
   [BUNDLER]: "",
   [LAYOUT]: "",
   [COMMAND]: "",
   "build/chart-data.json": "",
   "build/web/.keep": "",
-  "build/src/.keep": "",
-  "build/test/.keep": "",
-  "build/scripts/web/write-pages.js": "",
 };
 
 const BUNDLE = "the command zoetrope and the package's exports";
-const MODULES = "the modules for tools and tests";
 const CHARTS = "the layouts of the charts";
 const PAGES = "the live page and the lab";
 
@@ -101,14 +93,14 @@ test("the first build names all parts on stderr, and a fresh build is silent", a
   const first = await build(root);
   expect(first.stdout).toBe("");
   expect(first.stderr).toContain(`Building ${BUNDLE}.`);
-  expect(partsBuilt(first)).toEqual([BUNDLE, MODULES, CHARTS, PAGES]);
+  expect(partsBuilt(first)).toEqual([BUNDLE, CHARTS, PAGES]);
 
   expect(await build(root)).toMatchObject({ stdout: "", stderr: "", exitCode: 0 });
 });
 
 test.for([
-  { file: "test/helper.ts", parts: [MODULES] },
-  { file: "src/server/server.ts", parts: [BUNDLE, MODULES, PAGES] },
+  { file: "scripts/web/write-pages.ts", parts: [PAGES] },
+  { file: "src/server/server.ts", parts: [BUNDLE, PAGES] },
   { file: "spec/chart.ts", parts: [BUNDLE, CHARTS, PAGES] },
 ])("a change of $file builds only what depends on it, and says why", async ({ file, parts }) => {
   const root = emptyCheckout();
@@ -138,20 +130,6 @@ test.for(
   expect(partsBuilt(await build(root, "bundle"))).toEqual([BUNDLE]);
 });
 
-test("the compiler's record of finished files is kept only after a complete build", async () => {
-  const root = emptyCheckout();
-  const record = join(root, "build/.tsbuildinfo");
-
-  writeFileSync(record, "");
-  await build(root, "modules");
-  expect(existsSync(record)).toBe(false);
-
-  writeFileSync(record, "");
-  change(root, "test/helper.ts");
-  await build(root, "modules");
-  expect(existsSync(record)).toBe(true);
-});
-
 test("a test, or a file that has come and gone, causes no build", async () => {
   const root = emptyCheckout();
   await build(root);
@@ -166,7 +144,7 @@ test("a test, or a file that has come and gone, causes no build", async () => {
 test.for([
   { args: ["server", "zoo.cfg"], parts: [BUNDLE] },
   { args: ["explain", "a.log"], parts: [BUNDLE] },
-  { args: ["explain", "a.log", "--page", "a.html"], parts: [BUNDLE, MODULES, CHARTS, PAGES] },
+  { args: ["explain", "a.log", "--page", "a.html"], parts: [BUNDLE, CHARTS, PAGES] },
 ])("zoetrope $args builds only what it needs", async ({ args, parts }) => {
   expect(partsBuilt(await run(emptyCheckout(), "bin/zoetrope", ...args))).toEqual(parts);
 });
@@ -212,11 +190,11 @@ test("a part whose build has failed is not taken for fresh", async () => {
 test("without the development packages, a command uses the build that there is", async () => {
   const root = emptyCheckout();
   await build(root, "bundle");
-  rmSync(join(root, COMPILER));
+  rmSync(join(root, BUNDLER));
   change(root, "spec/chart.ts");
 
   expect(await run(root, "bin/zoetrope", "start")).toMatchObject({ stderr: "", exitCode: 0 });
-  expect((await build(root, "modules")).stderr).toContain("run npm ci first");
+  expect((await build(root, "charts")).stderr).toContain("run npm ci first");
 });
 
 test("a command says that it waits for another build, while it waits", async () => {

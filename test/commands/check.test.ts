@@ -7,7 +7,7 @@ import type { WorkflowJob } from "../../scripts/check/workflow.ts";
 
 function check(...args: string[]) {
   const options = { reject: false, all: true, env: { NO_COLOR: "1" } } as const;
-  return execaNode(inCheckout("build/scripts/check/main.js"), args, options);
+  return execaNode(inCheckout("scripts/check/main.ts"), args, options);
 }
 
 test("--list has a line for each check, with its time and what it shows", async () => {

@@ -1,6 +1,6 @@
 /**
  * The load of one case, in a process of its own, so that it cannot delay the bystanders:
- * `node load-process.js NAME TARGET`. TARGET has the servers' ports as JSON.
+ * `node load-process.ts NAME TARGET`. TARGET has the servers' ports as JSON.
  *
  * When all requests are done, the process sends its report to its parent and exits, which closes
  * all its connections.

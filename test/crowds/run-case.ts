@@ -19,7 +19,7 @@ import { cpuClockOf, MemoryMonitor, startServers } from "./servers.ts";
 import type { Observation } from "./verdict.ts";
 import type { LongestWaits } from "./waits.ts";
 
-const LOAD_PROCESS = fileURLToPath(new URL("./load-process.js", import.meta.url));
+const LOAD_PROCESS = fileURLToPath(new URL("./load-process.ts", import.meta.url));
 
 /** Ends a load that waits for something that never comes. The longest loads take about a minute. */
 const LOAD_TIMEOUT_MS = 300_000;

@@ -17,10 +17,10 @@ const folder = mkdtempSync(join(tmpdir(), "zoetrope-own-system-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const OPTIONS = { cwd: folder, all: true, reject: false } as const;
-const FAULTS = inCheckout("build/linearizability/faults/main.js");
+const FAULTS = inCheckout("linearizability/faults/main.ts");
 const faults = (...args: string[]) => execaNode(FAULTS, ["--load=0.3", ...args], OPTIONS);
 const check = (...args: string[]) =>
-  execaNode(inCheckout("build/linearizability/main.js"), args, OPTIONS);
+  execaNode(inCheckout("linearizability/main.ts"), args, OPTIONS);
 const childrenOf = (addresses: string, path: string) =>
   inSession(addresses, (zk) => zk.sync(path).then(() => zk.getChildren(path)));
 
@@ -236,7 +236,7 @@ test("the demo ends in the report of a violation, which the list of all runs lin
   const out = join(folder, "demo");
   const { stdout, exitCode } = await execa(
     "node",
-    [inCheckout("build/scripts/mutants/demo-main.js"), `--out=${out}`],
+    [inCheckout("scripts/mutants/demo-main.ts"), `--out=${out}`],
     { reject: false },
   );
   expect(stdout).toContain("verdict: violation of linearizable writes");
@@ -254,7 +254,7 @@ test("the demo ends in the report of a violation, which the list of all runs lin
 
   // The copy with the bug is gone, but the run remembers its build.
   const replay = await execa("node", [
-    inCheckout("build/scripts/replay/main.js"),
+    inCheckout("scripts/replay/main.ts"),
     join(out, link!, "../.."),
   ]);
   expect(replay.stdout).toMatch(/identical effects.*The wrong step.*made the transaction/s);

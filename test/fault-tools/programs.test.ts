@@ -28,11 +28,10 @@ const folder = mkdtempSync(join(tmpdir(), "zoetrope-programs-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const OPTIONS = { cwd: folder, env: { INIT_CWD: folder }, all: true, reject: false } as const;
-const tool = (main: string, ...args: string[]) =>
-  execaNode(inCheckout(`build/${main}`), args, OPTIONS);
+const tool = (main: string, ...args: string[]) => execaNode(inCheckout(main), args, OPTIONS);
 const faults = (out: string, ...args: string[]) =>
-  tool("linearizability/faults/main.js", `--out=${out}`, ...args);
-const check = (out: string) => tool("linearizability/main.js", `--under=${out}`);
+  tool("linearizability/faults/main.ts", `--out=${out}`, ...args);
+const check = (out: string) => tool("linearizability/main.ts", `--under=${out}`);
 
 const runIn = (out: string) => openRun(newestRuns(join(folder, out))[0]!);
 const sourceFile = (name: string) => join(import.meta.dirname, "programs", name);
@@ -95,7 +94,7 @@ describe.skipIf(!isInstalled)(
     test("show a planted bug, which no missing field can hide unmentioned", async () => {
       const briefly = `timeout 12 sh -c ${quoted(programs("b"))}`;
       const args = ["swapped-replies", "--out=planted", `--run=${briefly}`];
-      const { stdout } = await tool("scripts/mutants/demo-main.js", ...args);
+      const { stdout } = await tool("scripts/mutants/demo-main.ts", ...args);
       expect(stdout).toContain("verdict: violation of");
 
       // The run's own final reads can meet the bug too, which would say nothing about programs.

@@ -14,7 +14,7 @@ const out = mkdtempSync(join(tmpdir(), "zoetrope-zab-"));
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const zab = (...args: string[]) =>
-  execaNode(inCheckout("build/model-tests/conformance/zab/main.js"), [`--out=${out}`, ...args], {
+  execaNode(inCheckout("model-tests/conformance/zab/main.ts"), [`--out=${out}`, ...args], {
     reject: false,
   });
 const isInstalled = ["3.9.1", "3.9.3", "3.9.4"].every(

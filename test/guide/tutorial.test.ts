@@ -17,7 +17,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import WebSocket from "ws";
-import { compiledFileOf, inCheckout } from "../../harness/checkout.ts";
+import { inCheckout } from "../../harness/checkout.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
 
@@ -155,8 +155,7 @@ async function standOnGuiltyLine(directory: string, inspect: Step, diff: string)
   send("Runtime.runIfWaitingForDebugger");
   await expect.poll(() => pauses, SERVERS_WAIT).toMatchObject([{ functionName: "step" }]);
 
-  // A debugger finds this line of the compiled module through its source map.
-  const file = compiledFileOf(/^--- (.+)/.exec(diff)![1]!);
+  const file = /^--- (.+)/.exec(diff)![1]!;
   const lines = readFileSync(join(directory, file), "utf8").split("\n");
   const lineNumber = lines.findIndex((line) => line.includes("voters.some((id) => (ackedUpTo"));
   send("Debugger.setBreakpointByUrl", { urlRegex: `${file}$`, lineNumber });

@@ -30,7 +30,7 @@ await runTool(command, async (chosen) => {
     await saveImages(directory);
 
     const node = inCheckout("test/kubernetes/node.sh");
-    const inside = [process.execPath, inCheckout("build/test/kubernetes/inside-main.js")];
+    const inside = [process.execPath, inCheckout("test/kubernetes/inside-main.ts")];
     const { failed } = await execa(
       "unshare",
       [...NAMESPACES, node, ...inside, ...(chosen.length > 0 ? chosen : NAMES)],

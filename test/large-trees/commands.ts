@@ -87,7 +87,7 @@ export function* commandsFor(server: ServerProcess, facts: TreeFacts): Generator
     const zk = connect("${server.address}");
     await zk.deleteAll("${TOP}");
     await zk.close();`;
-  const client = new URL("../../src/client/index.js", import.meta.url).href;
+  const client = new URL("../../src/client/index.ts", import.meta.url).href;
   yield {
     title: "the client's deleteAll",
     argv: [process.execPath, "--input-type=module", "--eval", program, client],

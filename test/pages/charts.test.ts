@@ -352,6 +352,8 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       "src",
       "scripts",
       "harness",
+      "linearizability",
+      "model-tests",
     ]);
     const edit = (file: string, before: string, after: string) =>
       copy.replace(file, readFileSync(inCheckout(file), "utf8").replace(before, after));
@@ -361,7 +363,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       "event.epoch > context.acceptedEpoch",
       "event.epoch >= context.acceptedEpoch",
     );
-    await execa("node", ["build/scripts/diagrams/main.js"], { cwd: copy.directory });
+    await execa("node", ["scripts/diagrams/main.ts"], { cwd: copy.directory });
 
     const notMeasured = async (view: string) => {
       await page.goto(`${pathToFileURL(join(copy.directory, "build/charts/index.html"))}#${view}`);
@@ -481,7 +483,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     const folder = mkdtempSync(join(tmpdir(), "zoetrope-counterexample-"));
     try {
       await execa("node", [
-        inCheckout("build/scripts/mutants/main.js"),
+        inCheckout("scripts/mutants/main.ts"),
         "searches",
         "--only",
         "zab: a role reports an epoch as stored",

@@ -11,7 +11,7 @@ import { renderSite } from "../../scripts/site/render.ts";
 import { KEY_NAMES } from "../../src/server/config/keys/config-keys.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
-const MAIN = inCheckout("build/scripts/site/main.js");
+const MAIN = inCheckout("scripts/site/main.ts");
 const BUILD_TIMEOUT_MS = 600_000;
 const PHONE = { width: 360, height: 740 };
 

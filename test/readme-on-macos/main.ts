@@ -5,18 +5,20 @@
  * from UTC, and a git that checks out text with CRLF.
  */
 import {
-  cpSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   rmSync,
   symlinkSync,
+  writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { execa } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
+import { compile } from "../../harness/compile.ts";
 import { consecutiveFreePorts } from "../../harness/processes/ports.ts";
 import { commandLine, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { USES, type Use } from "./uses.ts";
@@ -27,6 +29,9 @@ const NAMES = Object.keys(USES);
 const PROGRAMS =
   `node npm npx sh bash env cat cp dirname basename git grep gzip kill ln ls mkdir mkfifo mv
   ps readlink rm sed sleep tar touch tr true uname which`.split(/\s+/);
+
+/** Every process loads this, so it is compiled beforehand. */
+const EMULATION = inCheckout("test/readme-on-macos/as-on-a-mac.ts");
 
 const NOT_DOWNLOADED = [".git", "build", "coverage", "data", "runs"];
 const NOBODY = 65_534;
@@ -56,7 +61,7 @@ async function prepare(home: string) {
   }
 
   const emulation = join(home, "as-on-a-mac.mjs");
-  cpSync(inCheckout("build/test/readme-on-macos/as-on-a-mac.js"), emulation);
+  writeFileSync(emulation, compile(EMULATION, readFileSync(EMULATION, "utf8")));
 
   // `npm run docs` installs packages, so it needs this machine's way to the registry.
   const network = Object.entries(process.env).filter(([name]) => /_proxy$|_CA_CERTS$/i.test(name));

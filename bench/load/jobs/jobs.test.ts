@@ -71,7 +71,7 @@ test.for([0, 1])(
       "--seconds=0.3",
       `--out=${out}`,
     ];
-    const bench = execaNode(inCheckout("build/bench/main.js"), options, { reject: false });
+    const bench = execaNode(inCheckout("bench/main.ts"), options, { reject: false });
 
     await expect.poll(() => zk.getAllChildrenNumber(chroot)).toBe(1001);
     if (exitCode === 1) bench.kill("SIGINT");

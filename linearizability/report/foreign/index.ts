@@ -12,6 +12,7 @@ import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import { JSON_FILE, NARRATIVE_FILE, PAGE_FILE } from "../index.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
+import "../../../harness/pages/jsx.ts";
 
 export interface ForeignReport {
   /** The path of the HTML page. */

@@ -10,11 +10,11 @@
 import { existsSync } from "node:fs";
 import { execaNode } from "execa";
 import { inCheckout } from "../../../harness/checkout.ts";
-import { CheckoutCopy } from "../../../harness/checkout-copy.ts";
+import type { CheckoutCopy } from "../../../harness/checkout-copy.ts";
 import { UsageError } from "../../../src/cli/command-line.ts";
 import { quoted } from "../../../src/common/untrusted-text.ts";
 import type { Steering } from "../campaign.ts";
-import { filesLoadedBy, SIMULATOR_BUILD, SIMULATOR_LAYERS } from "../modules.ts";
+import { copyOfSimulator, filesLoadedBy, SIMULATOR_LAYERS } from "../modules.ts";
 import { ChangedCode, printList } from "../reach/changed.ts";
 import type { Schedule } from "../schedule.ts";
 import type { Outcome } from "../simulate.ts";
@@ -167,7 +167,7 @@ export function sortFiles(changes: Changes): { simulated: string[]; uncompared: 
   };
 }
 
-/** The build of the checkout, with the commit's version of each file that differs. */
+/** A copy of the simulator, with the commit's version of each file that differs. */
 function earlierBuild(changes: Changes): CheckoutCopy {
   if (changes.sourceBefore(RECORDER) === null) {
     throw new UsageError(
@@ -176,10 +176,10 @@ function earlierBuild(changes: Changes): CheckoutCopy {
     );
   }
 
-  const copy = new CheckoutCopy(SIMULATOR_BUILD);
+  const copy = copyOfSimulator();
   for (const file of changes.files) {
-    const isBuilt = SIMULATOR_LAYERS.includes(file.split("/")[0]!) && /(?<!\.test)\.ts$/.test(file);
-    const source = isBuilt ? changes.sourceBefore(file) : null;
+    const isCode = SIMULATOR_LAYERS.includes(file.split("/")[0]!) && /(?<!\.test)\.ts$/.test(file);
+    const source = isCode ? changes.sourceBefore(file) : null;
     if (source !== null) copy.replace(file, source);
   }
   return copy;

@@ -1,6 +1,6 @@
 /**
  * A worker thread of `npm run simulate -- --changed`. Like ../reach/counting-worker.ts, it runs
- * each schedule in a copy of the build that counts. It then runs the schedule again in the build of
+ * each schedule in a copy of the code that counts. It then runs the schedule again in the build of
  * an earlier commit, and answers with the differences too.
  */
 import { parentPort, workerData } from "node:worker_threads";
@@ -11,7 +11,7 @@ import type { Schedule } from "../schedule.ts";
 import type { Differences } from "./differences.ts";
 
 export interface ComparingOptions {
-  /** The URL of recording.js in the earlier build. */
+  /** The URL of recording.ts in the earlier build. */
   readonly earlierRecorder: string;
 
   /** The changed places, with their indexes among all that are counted. */

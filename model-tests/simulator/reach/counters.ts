@@ -1,5 +1,5 @@
 /**
- * The counters of a worker thread that runs in the copy of the build that counting-build.ts makes.
+ * The counters of a worker thread that runs in the copy of the code that counting-build.ts makes.
  * This module must be loaded before those of the server.
  */
 import { workerData } from "node:worker_threads";

@@ -1,12 +1,11 @@
 /**
- * A temporary copy of the build in which chosen source files count what they execute. It behaves
- * like the build itself, so a seed means the same run in both.
+ * A temporary copy of the simulator in which chosen files count what they execute. It behaves
+ * like the checkout, so a seed means the same run in both.
  */
 import { readFileSync } from "node:fs";
 import { inCheckout } from "../../../harness/checkout.ts";
-import { CheckoutCopy } from "../../../harness/checkout-copy.ts";
 import type { WorkerScript } from "../campaign.ts";
-import { SIMULATOR_BUILD } from "../modules.ts";
+import { copyOfSimulator } from "../modules.ts";
 import { type Place, piecesOf, withCounters } from "./pieces.ts";
 import { TRANSITIONS } from "./transitions.ts";
 
@@ -32,7 +31,7 @@ export function countingBuild(
   files: readonly string[],
   { withTransitions, worker = COUNTING_WORKER }: CountingOptions,
 ): CountingBuild {
-  const copy = new CheckoutCopy(SIMULATOR_BUILD);
+  const copy = copyOfSimulator();
 
   // All files share one array of counts, which the first of them creates.
   const piecesByFile = files.map((file) => piecesOf(file, sourceOf(file)));

@@ -1,5 +1,5 @@
 /**
- * Like ../worker.ts, but in the copy of the build that counting-build.ts makes. Each outcome also
+ * Like ../worker.ts, but in the copy of the code that counting-build.ts makes. Each outcome also
  * says how often the run has reached each place.
  */
 import { parentPort } from "node:worker_threads";

@@ -92,7 +92,7 @@ test("another process keeps its lock while it is frozen, and loses it when it is
     await lockDirectories([process.argv[2]], { purpose: "the holder" });
     console.log("locked");
     process.stdin.resume();`;
-  const module = inCheckout("build/src/host/disk/directory-lock.js");
+  const module = inCheckout("src/host/disk/directory-lock.ts");
   const holder = execa(process.execPath, ["--input-type=module", "-e", program, module, data], {
     reject: false,
   });
