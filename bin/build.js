@@ -182,6 +182,8 @@ function buildPart(name) {
   const wasComplete = readStamp(name) !== null;
   say(`Building ${what}${wasComplete ? " again, because sources have changed" : ""}.`);
   rmSync(stamp, { force: true });
+
+  // This also creates `build/`, into which the part writes.
   mkdirSync(STAMPS, { recursive: true });
   build();
 

@@ -20,4 +20,4 @@ process.env.NODE_COMPILE_CACHE ??= CACHE;
 enableCompileCache();
 
 process.argv.splice(1, 1);
-import(pathToFileURL(resolve(process.argv[1])));
+void import(pathToFileURL(resolve(process.argv[1])));

@@ -21,5 +21,5 @@ export function compile(file: string, source: string): string {
   if (errors.length === 0) return code;
 
   const reason = stripVTControlCharacters(errors[0]!.message);
-  throw new UsageError(`The changed ${file} is not valid TypeScript: ${reason}`);
+  throw new UsageError(`${file} is not valid TypeScript: ${reason}`);
 }

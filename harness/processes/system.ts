@@ -3,7 +3,9 @@
  * Zoetrope, a release of Apache ZooKeeper, a local command, or a container image. This file has the
  * command-line options that choose it, and the way to launch each.
  */
+
 import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
