@@ -120,7 +120,8 @@ function rulesFor(files: Files): Rule[] {
       ...missingFile,
       pattern: /(?<![\w./*-])(\.\.?\/)*\w[\w./-]*\.(tsx?|md)\b/g,
       unless: (name, file) =>
-        paths.some((path) => `/${path}`.endsWith(`/${name}`)) || existsBeside(name, file),
+        paths.some((path) => `/${path}`.endsWith(`/${name}`) || name === `./${path}`) ||
+        existsBeside(name, file),
     },
 
     // The target of a Markdown link.

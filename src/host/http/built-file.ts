@@ -7,7 +7,7 @@ const PAGES = new URL(pathToPages(import.meta.url), import.meta.url);
 /** The folder of the checkout or of the installed package. */
 export const PACKAGE_ROOT = new URL("../../", PAGES);
 
-/** The way to `build/web` from this module: from its source, the bundle, or its compiled file. */
+/** The way to `build/web` from this module: from its source, the bundle, or its CommonJS copy. */
 function pathToPages(moduleUrl: string): string {
   if (moduleUrl.endsWith(".ts")) return "../../../build/web/";
   return /\/bundle\/[^/]+$/.test(moduleUrl) ? "../web/" : "../../../web/";
