@@ -19,6 +19,7 @@ import {
   result,
   runBurst,
   smallWork,
+  unprobed,
   warmUp,
   withEnsemble,
 } from "./event.ts";
@@ -104,7 +105,7 @@ export const followerJoins: Event = (context) =>
 export const growth: Event = async (context) => {
   const figures: Figure[] = [];
   for (const nodes of SIZES) {
-    await withTree(context, nodes, { servers: 1, start: false }, async (ensemble) => {
+    await withTree(unprobed(context), nodes, { servers: 1, start: false }, async (ensemble) => {
       const add = (curve: Curve, value: number) =>
         figures.push(figure(pointName(curve, nodes), value, CURVES[curve]));
       add("start from a snapshot", await restartMs(ensemble.server(1)));
