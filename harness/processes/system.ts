@@ -3,7 +3,9 @@
  * Zoetrope, a release of Apache ZooKeeper, a local command, or a container image. This file has the
  * command-line options that choose it, and the way to launch each.
  */
+
 import { randomUUID } from "node:crypto";
+import { existsSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { execaSync } from "execa";
@@ -14,7 +16,6 @@ import { defaultApache } from "./installed.ts";
 import {
   apacheLauncher,
   entryOf,
-  isBuild,
   type Launcher,
   type ServerKind,
   zoetropeLauncher,
@@ -32,7 +33,7 @@ export interface System {
   /** Set for a release of Apache ZooKeeper, for tools that start it with their own JVM options. */
   readonly classPath?: string;
 
-  /** Set for Zoetrope: the folder with the compiled modules of its servers. */
+  /** Set for Zoetrope: the checkout with the sources of its servers. */
   readonly build?: string;
 
   /** Whether another program stands between this process and the server. */
@@ -66,7 +67,10 @@ export function peerOption(purpose = "the servers to test instead of Zoetrope's"
 
 export const SYSTEM_OPTIONS = {
   peer: peerOption().conflicts(["command", "image"]),
-  serverBuild: new Option("--server-build <dir>", "run the servers from this build of Zoetrope")
+  serverBuild: new Option(
+    "--server-build <dir>",
+    "run the servers from the sources in this checkout",
+  )
     .argParser(buildIn)
     .conflicts(["command", "image"]),
   command: new Option(
@@ -114,7 +118,7 @@ export function systemOf({
       main: serverBuild === undefined ? inCheckout("build/bundle/main.js") : entryOf(serverBuild),
       ipc: true,
     });
-    const build = serverBuild ?? inCheckout("build");
+    const build = serverBuild ?? inCheckout(".");
     return { ...common, name: "Zoetrope", kind: peer, launcher, build };
   }
 
@@ -217,9 +221,6 @@ function inContainer(image: string, line: string): Launcher {
 
 /** Parses the argument of --server-build. */
 function buildIn(directory: string): string {
-  if (isBuild(directory)) return resolve(directory);
-  throw new InvalidArgumentError(
-    "That directory has no build of a server. Make one with: tsc -p " +
-      "tsconfig.build.json --outDir DIRECTORY",
-  );
+  if (existsSync(entryOf(directory))) return resolve(directory);
+  throw new InvalidArgumentError("That directory is not a checkout of Zoetrope.");
 }
