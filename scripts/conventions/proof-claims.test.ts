@@ -29,10 +29,10 @@ test.each([
   ["a.md", "It is proved as Safety.", "links to no theorem"],
   ["a.md", "A solver\n[proves](proof.md) that.", "links to no theorem"],
   ["a.md", "The proof shows that.", "links to no theorem"],
-  ["a.md", "See [Safety](spec/proof/a.ts#L2). The rest is proven too.", "links to no theorem"],
+  ["a.md", "See [Safety](spec/proof/a.ts). The rest is proven too.", "links to no theorem"],
   ["a.md", "The code is not proved, but the protocol is proved.", "links to no theorem"],
-  ["docs/a.md", "Proved as [Safety](../spec/proof/a.ts#L1).", "lead to ../spec/proof/a.ts#L2"],
-  ["a.md", "See [Unused](spec/proof/a.ts#L3).", "Unused is not a theorem"],
+  ["docs/a.md", "Proved as [Safety](../spec/proof/a.ts#L2).", "lead to ../spec/proof/a.ts"],
+  ["a.md", "See [Unused](spec/proof/a.ts).", "Unused is not a theorem"],
   ["a.ts", "/**\n * That this is safe is\n * proved.\n */", "names no theorem"],
   ["a.ts", 'print("The solver " +\n  "proves it.");', "names no theorem"],
 ])("in %s, %j is reported", (file, text, problem) => {
@@ -40,7 +40,7 @@ test.each([
 });
 
 test.each([
-  ["docs/a.md", "Proved as\n[Safety](../spec/proof/a.ts#L2)."],
+  ["docs/a.md", "Proved as\n[Safety](../spec/proof/a.ts)."],
   ["a.md", "The code is not proved. It follows the proved protocol."],
   ["a.md", "Equal zxids do not prove equal data."],
   ["a.ts", "// This is proved as Safety."],

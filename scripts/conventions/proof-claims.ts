@@ -1,6 +1,6 @@
 /**
  * The rule that a sentence which calls something proved names its theorem. In Markdown the name is
- * a link to the theorem's line in spec/proof. In comments and strings, the name alone is enough.
+ * a link to the theorem's file in spec/proof. In comments and strings, the name alone is enough.
  *
  * Whether the theorem says what the sentence says is left to the reader, who can now compare them.
  */
@@ -30,6 +30,9 @@ const DEFINITION = "- **Proved.**";
 /** These are about proving as such, and about this rule. */
 const LEFT_OUT = /^(spec\/proof\/|model-tests\/proof\/|scripts\/conventions\/proof-claims\.)/;
 
+/** The form of a theorem's name. Other links into spec/proof show a file name or a phrase. */
+const THEOREM = /^[A-Z]\w+$/;
+
 const LINK = /\[([^\]]*)\]\(([^)]*)\)/g;
 const STRING = /"(?:[^"\\]|\\.)*"|`[^`]*`/g;
 
@@ -48,13 +51,11 @@ export function unfoundedClaims(files: Files, theorems: readonly string[]): stri
   });
 }
 
-/** The file and line at which a theorem is stated, as the target of a link from the root. */
+/** The file that states a theorem. */
 function placeOf(theorem: string, files: Files): string {
+  const statement = new RegExp(`^ *${theorem}:`, "m");
   for (const [file, text] of files) {
-    if (!file.startsWith("spec/proof/")) continue;
-
-    const index = text.split("\n").findIndex((line) => line.trim().startsWith(`${theorem}:`));
-    if (index !== -1) return `${file}#L${index + 1}`;
+    if (file.startsWith("spec/proof/") && statement.test(text)) return file;
   }
   throw new Error(`No file in spec/proof states the theorem ${theorem}.`);
 }
@@ -67,7 +68,7 @@ function problemsOfPage(file: string, text: string, places: ReadonlyMap<string, 
     if (place !== undefined) {
       const right = posix.relative(posix.dirname(file), place);
       if (target !== right) problems.push(`${file}: the link to ${name} must lead to ${right}`);
-    } else if (/spec\/proof\/.*#/.test(target)) {
+    } else if (target.includes("spec/proof/") && (THEOREM.test(name) || target.includes("#"))) {
       problems.push(`${file}: ${name} is not a theorem that the solver is asked about`);
     }
   }

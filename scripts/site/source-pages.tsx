@@ -54,20 +54,12 @@ export class SourcePages {
           <a href={href("index.html")}>Zoetrope</a> · source code
           <h1>{path}</h1>
         </header>
-        <section>{below.length > 0 ? <ul>{entries}</ul> : <pre>{contentOf(path)}</pre>}</section>
+        <section>{below.length > 0 ? <ul>{entries}</ul> : <pre>{textOf(path)}</pre>}</section>
       </main>
     );
     this.files.set(route, htmlDocument({ title: `${path} | Zoetrope`, style: STYLE }, body));
     return route;
   }
-}
-
-/** Pages link to the lines of theorems, as in "#L58". Other files would only grow by anchors. */
-function contentOf(path: string) {
-  const text = textOf(path);
-  if (!path.startsWith("spec/proof/")) return text;
-
-  return text.split(/^/m).map((line, index) => <span id={`L${index + 1}`}>{line}</span>);
 }
 
 function textOf(path: string): string {
