@@ -7,57 +7,64 @@
 /** Numbers from this one on are times. A search's clock begins far above all other numbers. */
 export const FIRST_TIME_MS = 1_000_000_000;
 
-function contentsOf(object: object): unknown[] {
-  if (object instanceof Map) return [...object].flat();
-  return object instanceof Set ? [...object] : Object.values(object);
-}
-
+/** Frozen objects and buffers count as constants. */
 const isMutable = (value: unknown): value is object =>
-  typeof value === "object" && value !== null && !Buffer.isBuffer(value) && !Object.isFrozen(value);
+  typeof value === "object" && Object.isExtensible(value) && !ArrayBuffer.isView(value);
 
 /** Returns a function that puts all objects back, in place, as they are now. */
 export function save(root: object): () => void {
   const reached = new Set([root]);
-  const restorers: (() => void)[] = [];
+
+  // Each object, followed by its contents. One flat list is much faster than a copy of each.
+  const saved: unknown[] = [];
+  const keep = (value: unknown): void => {
+    saved.push(value);
+    if (isMutable(value)) reached.add(value);
+  };
 
   // A set visits the members that are added during the loop.
   for (const object of reached) {
-    restorers.push(restorerOf(object));
-    for (const value of contentsOf(object)) if (isMutable(value)) reached.add(value);
+    const start = saved.push(object, 0);
+    if (Array.isArray(object)) {
+      for (const item of object) keep(item);
+    } else if (object instanceof Map || object instanceof Set) {
+      for (const [key, value] of object.entries()) {
+        keep(key);
+        keep(value);
+      }
+    } else {
+      for (const name in object) keep(object[name as keyof object]);
+    }
+    saved[start - 1] = saved.length;
   }
 
   return () => {
-    for (const restore of restorers) restore();
+    for (let at = 0; at < saved.length; at = saved[at + 1] as number) {
+      restore(saved[at] as Record<string, unknown>, saved, at + 2, saved[at + 1] as number);
+    }
   };
 }
 
-function restorerOf(object: object): () => void {
+/** Gives the object the contents that are saved from `at` to `end`. */
+function restore(object: Record<string, unknown>, saved: unknown[], at: number, end: number): void {
   if (Array.isArray(object)) {
-    const items = [...object];
-    return () => object.splice(0, object.length, ...items);
+    if (object.length !== end - at) object.length = end - at;
+    for (let index = 0; at < end; index++) object[index] = saved[at++];
+  } else if (object instanceof Map) {
+    if (object.size > 0) object.clear();
+    while (at < end) object.set(saved[at++], saved[at++]);
+  } else if (object instanceof Set) {
+    if (object.size > 0) object.clear();
+    for (; at < end; at += 2) object.add(saved[at]);
+  } else {
+    for (const name in object) {
+      const value = at < end ? saved[at++] : undefined;
+      if (object[name] !== value) object[name] = value;
+    }
   }
-
-  if (object instanceof Map) {
-    const entries = [...object];
-    return () => {
-      if (object.size > 0) object.clear();
-      for (const [key, value] of entries) object.set(key, value);
-    };
-  }
-
-  if (object instanceof Set) {
-    const members = [...object];
-    return () => {
-      if (object.size > 0) object.clear();
-      for (const member of members) object.add(member);
-    };
-  }
-
-  const fields = { ...object };
-  return () => Object.assign(object, fields);
 }
 
-type Relevance = (value: never, owner: never) => unknown;
+export type Relevance = (value: never, owner: never) => unknown;
 
 export interface KeyOptions {
   readonly nowMs: number;
@@ -66,7 +73,7 @@ export interface KeyOptions {
   readonly horizonMs: number;
 
   /** By the name of a field: the part of its value that can affect what happens next. */
-  readonly relevant: Readonly<Record<string, Relevance | undefined>>;
+  readonly relevant: ReadonlyMap<string, Relevance>;
 }
 
 /**
@@ -101,16 +108,23 @@ export function keyOf(root: object, { nowMs, horizonMs, relevant }: KeyOptions):
   };
 
   const visitObject = (object: object): void => {
-    mix(5 + (numbers.get(object) ?? -6));
-    if (numbers.has(object)) return;
+    const number = numbers.get(object);
+    mix(5 + (number ?? -6));
+    if (number !== undefined) return;
     numbers.set(object, numbers.size);
 
-    if (Array.isArray(object) || object instanceof Map || object instanceof Set) {
-      for (const value of contentsOf(object)) visit(value);
+    if (Array.isArray(object)) {
+      for (const item of object) visit(item);
+    } else if (object instanceof Map || object instanceof Set) {
+      for (const [key, value] of object.entries()) {
+        visit(key);
+        visit(value);
+      }
     } else {
       for (const name in object) {
         const value = object[name as keyof object];
-        visit(relevant[name] === undefined ? value : relevant[name](value, object as never));
+        const partOf = relevant.get(name);
+        visit(partOf === undefined ? value : partOf(value, object as never));
       }
     }
     mix(-2);

@@ -1,15 +1,15 @@
 /**
  * The model of the searches `sessions`: production's code for sessions (src/server/sessions) in
- * every order of its inputs, with discrete time. All states share one `World`. A state is stored as
- * the steps that lead to it, and its successors are found by taking a step and undoing it.
+ * every order of its inputs, with discrete time. All states share one `World`. The successors of a
+ * state are found by taking a step and undoing it.
  */
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { THRESHOLDS } from "../../../src/common/threshold.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
-import type { SessionBounds } from "./bounds.ts";
+import type { Budget, SessionBounds } from "./bounds.ts";
 import { PROPERTIES, type Property } from "./ghost.ts";
-import { keyOf, save } from "./object-graph.ts";
+import { keyOf, type Relevance, save } from "./object-graph.ts";
 import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
 import { SESSION, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
 import { World } from "./world.ts";
@@ -47,6 +47,10 @@ export interface SessionSearch extends SessionBounds {
 
 interface State {
   readonly key: string;
+  readonly budget: World["budget"];
+
+  /** Puts the world into this state. It is dropped after its use, because it takes much memory. */
+  restore: (() => void) | null;
 
   /** The state before, and the index of the step from there. */
   readonly from: State | null;
@@ -62,27 +66,50 @@ const HORIZON_MS = TIMEOUT_MS + TICK_MS;
 /** It is lowered during each step, so that two sessions are too many for a confirmation. */
 const NAMED_SESSIONS = THRESHOLDS.get("named sessions")!;
 
-const RELEVANT = {
+const RELEVANT = new Map<string, Relevance>([
   // These are only for the log.
-  heardAtMs: () => null,
-  heardBy: () => null,
+  ["heardAtMs", () => null],
+  ["heardBy", () => null],
+
+  // `stateOf` compares budgets.
+  ["budget", () => null],
+
+  // They confirm and commit nothing.
+  ["formerLeaders", () => null],
 
   // The next wait sets this again.
-  waitBeganMs: (ms: number, leases: { awaitsConfirmation: boolean; upstream: unknown }) =>
-    leases.awaitsConfirmation || leases.upstream === null ? ms : null,
-};
+  [
+    "waitBeganMs",
+    (ms: number, leases: { awaitsConfirmation: boolean; upstream: unknown }) =>
+      leases.awaitsConfirmation || leases.upstream === null ? ms : null,
+  ],
+]);
 
 export function sessionsModel(search: SessionSearch): Model<State> {
   const world = new World(search);
   const reset = save(world);
+  const parts = Object.keys(world.budget) as (keyof Budget)[];
+  const statesByKey = new Map<string, State[]>();
 
-  const stateOf = (from: State | null, step: number): State => ({
-    key: keyOf(world, { nowMs: world.nowMs, horizonMs: HORIZON_MS, relevant: RELEVANT }),
-    from,
-    step,
-    violated: world.ghost.violated,
-    goals: search.goals.filter((goal) => GOALS[goal](world)),
-  });
+  const stateOf = (from: State | null, step: number): State => {
+    const key = keyOf(world, { nowMs: world.nowMs, horizonMs: HORIZON_MS, relevant: RELEVANT });
+    const alike = statesByKey.getOrInsert(key, []);
+
+    // A state that differs only by a larger budget has all the runs of this one.
+    const known = alike.find(({ budget }) => parts.every((it) => budget[it]! >= world.budget[it]!));
+    if (known !== undefined) return known;
+
+    alike.push({
+      key: `${key} ${alike.length}`,
+      budget: { ...world.budget },
+      restore: save(world),
+      from,
+      step,
+      violated: world.ghost.violated,
+      goals: search.goals.filter((goal) => GOALS[goal](world)),
+    });
+    return alike.at(-1)!;
+  };
 
   const attempt = (step: Step): void => {
     NAMED_SESSIONS.value = NAMED_SESSIONS.loweredValue;
@@ -101,12 +128,13 @@ export function sessionsModel(search: SessionSearch): Model<State> {
   };
 
   const steps = (state: State): PlainStep<State>[] => {
-    visit(state);
-    const undo = save(world);
+    (state.restore ?? (() => visit(state)))();
+    const undo = state.restore ?? save(world);
+    state.restore = null;
 
     return stepsOf(world).map((step, index) => {
       const [action, detail] = step;
-      undo();
+      if (index > 0) undo();
       attempt(step);
       return { action, detail, next: stateOf(state, index) };
     });

@@ -28,6 +28,9 @@ export class World {
   readonly servers: ModelServer[];
   leader: ModelLeader;
 
+  /** A former leader's server may still use it, so it must be saved with the world. */
+  readonly formerLeaders: ModelLeader[] = [];
+
   /** The client's connections. It has left all but the last. */
   readonly connections: ModelConnection[] = [];
 
@@ -106,6 +109,7 @@ export class World {
   /** The server becomes the leader. A former leader has lost its quorum, and drops its clients. */
   elect(server: ModelServer): void {
     server.leave({ dropsClients: server.mode === "leader" });
+    this.formerLeaders.push(this.leader);
     this.leader = new ModelLeader(this.leader.epoch + 1, server, this);
     server.serve(this.leader.mode);
   }
