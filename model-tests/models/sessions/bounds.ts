@@ -26,6 +26,13 @@ export interface Budget {
   readonly bystanderPings?: number;
 }
 
+/**
+ * Beyond its budget, a run may have one further event of any kind. That multiplies the states, so
+ * in such a run no message or commit waits for the next half tick. They still come in every order.
+ * A higher value allows all the runs of a lower one.
+ */
+export const FURTHER = { taken: 0, excluded: 1, possible: 2 };
+
 /** What happens in the step that causes it, for each value of `SessionBounds.delays`. */
 export const IMMEDIATE = {
   "no delays": ["upward", "commit", "downward"],
@@ -46,6 +53,10 @@ export interface SessionBounds {
   readonly followersAreBehind?: boolean;
 
   readonly budget: Budget;
+
+  /** How many of the budget's events a run with a further event may have. Default: all. */
+  readonly besideFurther?: number;
+
   readonly writeKinds?: readonly WriteKind[];
 
   /** The only server at which the client resumes its session. Default: any. */
@@ -53,9 +64,6 @@ export interface SessionBounds {
 
   /** Whether the client sends writes behind a ConnectRequest, as Java's client does. */
   readonly writesEarly?: boolean;
-
-  /** Whether an abandoned ConnectRequest arrives together with a write, and nothing follows it. */
-  readonly abandonsWrite?: boolean;
 
   /** The timeout that the client asks for when it resumes its session. */
   readonly askedMs?: number;

@@ -78,7 +78,7 @@ export class ModelServer {
   readonly timers = new Map<string, { readonly atMs: number; readonly fire: () => void }>();
 
   /** For the properties: this process's pre-votes, and whether it has a ping to report. */
-  readonly preVotes: { readonly epoch: number; readonly untilMs: number }[] = [];
+  preVotes: { readonly epoch: number; readonly untilMs: number }[] = [];
   owesReport = false;
 
   readonly #world: ServersWorld;
@@ -350,6 +350,9 @@ export class ModelServer {
 
   /** Fires the timers that are due, and does the work of a half tick. */
   tick(): void {
+    // A floor that has passed binds no later leader.
+    this.preVotes = this.preVotes.filter(({ untilMs }) => untilMs > this.#world.nowMs);
+
     for (const [name, timer] of [...this.timers]) {
       if (timer.atMs > this.#world.nowMs || this.timers.get(name) !== timer) continue;
       this.timers.delete(name);

@@ -64,7 +64,7 @@ function restore(object: Record<string, unknown>, saved: unknown[], at: number, 
   }
 }
 
-export type Relevance = (value: never, owner: never) => unknown;
+export type Relevance = (value: never, owner: never, nowMs: number) => unknown;
 
 export interface KeyOptions {
   readonly nowMs: number;
@@ -124,7 +124,7 @@ export function keyOf(root: object, { nowMs, horizonMs, relevant }: KeyOptions):
       for (const name in object) {
         const value = object[name as keyof object];
         const partOf = relevant.get(name);
-        visit(partOf === undefined ? value : partOf(value, object as never));
+        visit(partOf === undefined ? value : partOf(value, object as never, nowMs));
       }
     }
     mix(-2);

@@ -7,7 +7,7 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { THRESHOLDS } from "../../../src/common/threshold.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
-import type { Budget, SessionBounds } from "./bounds.ts";
+import type { SessionBounds } from "./bounds.ts";
 import { PROPERTIES, type Property } from "./ghost.ts";
 import { keyOf, type Relevance, save } from "./object-graph.ts";
 import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
@@ -77,6 +77,13 @@ const RELEVANT = new Map<string, Relevance>([
   // They confirm and commit nothing.
   ["formerLeaders", () => null],
 
+  // A floor that has passed delays nothing.
+  [
+    "untilMs",
+    (value: unknown, _: unknown, nowMs: number) =>
+      value instanceof Map ? [...value].filter(([, untilMs]) => untilMs > nowMs) : value,
+  ],
+
   // The next wait sets this again.
   [
     "waitBeganMs",
@@ -88,7 +95,7 @@ const RELEVANT = new Map<string, Relevance>([
 export function sessionsModel(search: SessionSearch): Model<State> {
   const world = new World(search);
   const reset = save(world);
-  const parts = Object.keys(world.budget) as (keyof Budget)[];
+  const parts = Object.keys(world.budget) as (keyof World["budget"])[];
   const statesByKey = new Map<string, State[]>();
 
   const stateOf = (from: State | null, step: number): State => {
@@ -140,11 +147,10 @@ export function sessionsModel(search: SessionSearch): Model<State> {
     });
   };
 
-  const usable = Object.entries(STEP_KINDS).filter(([, part]) => !part || search.budget[part]);
   return plainModel<State>({
     name: `sessions/${search.name}`,
     initial: [stateOf(null, 0)],
-    actions: usable.map(([kind]) => kind),
+    actions: Object.keys(STEP_KINDS),
     steps,
     key: ({ key }) => key,
     properties: {

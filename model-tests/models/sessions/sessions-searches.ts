@@ -1,6 +1,6 @@
 /**
  * The searches `sessions/…`. In each, time passes without a limit, and messages and commits take
- * any time, unless its bounds say otherwise.
+ * any time, unless its bounds say otherwise. Each allows one further event (`FURTHER`).
  */
 import type { Search } from "../../model-checker/search.ts";
 import { type SessionSearch, sessionsModel } from "./sessions-model.ts";
@@ -45,6 +45,7 @@ const SEARCHES: readonly SessionSearch[] = [
     delays: "messages to the leader are not delayed",
     lastsMs: TIMEOUT_MS + TICK_MS,
     budget: { pings: 1, events: 1, bystanderPings: 1 },
+    besideFurther: 2,
     goals: ["the session expires", "too many sessions expire to be named"],
   },
   {
@@ -65,6 +66,7 @@ const SEARCHES: readonly SessionSearch[] = [
     lastsMs: 0,
     writeKinds: ["set", "close"],
     budget: { writes: 1, moves: 2, elections: 1 },
+    besideFurther: 2,
     goals: ["a late write is rejected"],
   },
   {
@@ -73,14 +75,15 @@ const SEARCHES: readonly SessionSearch[] = [
     lastsMs: 0,
     movesTo: 1,
     budget: { writes: 2, moves: 1, dials: 1 },
+    besideFurther: 2,
     goals: [],
   },
   {
     ...AT_FOLLOWER,
     name: "move within a snapshot",
     lastsMs: 0,
-    abandonsWrite: true,
     budget: { moves: 1, dials: 1, snapshots: 1 },
+    besideFurther: 2,
     goals: ["a write behind a ConnectRequest is committed"],
   },
   {
@@ -105,6 +108,7 @@ const SEARCHES: readonly SessionSearch[] = [
     at: 1,
     askedMs: 2 * TIMEOUT_MS,
     budget: { pings: 1, moves: 1, restarts: 1, blocks: 1 },
+    besideFurther: 2,
     goals: ["the session expires"],
   },
   {
@@ -125,6 +129,7 @@ const SEARCHES: readonly SessionSearch[] = [
     askedMs: 2 * TIMEOUT_MS,
     writeKinds: ["lock"],
     budget: { writes: 1, moves: 1, elections: 1 },
+    besideFurther: 2,
     goals: ["a local session is upgraded"],
   },
   {
@@ -142,12 +147,14 @@ const SEARCHES: readonly SessionSearch[] = [
     ...THREE_SERVERS,
     name: "floor",
     budget: { preVotes: 2, elections: 1 },
+    besideFurther: 2,
     goals: ["the session expires"],
   },
   {
     ...THREE_SERVERS,
     name: "floor and a restart",
     budget: { preVotes: 1, elections: 2, restarts: 1 },
+    besideFurther: 1,
     goals: ["the session expires", "a third leader has a floor"],
   },
   {
@@ -168,6 +175,7 @@ const SEARCHES: readonly SessionSearch[] = [
     movesTo: 1,
     writeKinds: ["lock"],
     budget: { writes: 1, moves: 1 },
+    besideFurther: 1,
     goals: ["a local session is upgraded", "the session expires"],
   },
   {
@@ -178,6 +186,7 @@ const SEARCHES: readonly SessionSearch[] = [
     writesEarly: true,
     writeKinds: ["lock"],
     budget: { writes: 2, moves: 2 },
+    besideFurther: 2,
     goals: ["a local session is upgraded"],
   },
   {
@@ -186,18 +195,19 @@ const SEARCHES: readonly SessionSearch[] = [
     lastsMs: 0,
     writeKinds: ["set", "lock"],
     budget: { writes: 1, moves: 1, relinks: 2 },
+    besideFurther: 2,
     goals: ["a write takes another way", "a local session is upgraded"],
   },
 ];
 
 function boundsText(search: SessionSearch): string {
-  const { servers, session, at, budget, lastsMs, delays, movesTo } = search;
+  const { servers, session, at, budget, lastsMs, delays, movesTo, besideFurther } = search;
   const parts = Object.entries(budget).map(([kind, count]) => `${kind} ≤ ${count}`);
   const where = servers === 1 ? "a standalone server" : `s${at} of ${servers} servers`;
   if (movesTo !== undefined) parts.push(`moves only to s${movesTo}`);
   if (search.followersAreBehind) parts.push("followers lack the session at first");
   if (search.writesEarly) parts.push("writes behind a ConnectRequest");
-  if (search.abandonsWrite) parts.push("a write with each abandoned ConnectRequest");
+  if (besideFurther !== undefined) parts.push(`events beside a further one ≤ ${besideFurther}`);
   if (search.hasLateTimers) parts.push("no timers at s1");
   if (lastsMs !== undefined) parts.push(`for ${lastsMs} ms`);
   if (delays !== undefined) parts.push(delays);

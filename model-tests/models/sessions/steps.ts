@@ -1,6 +1,6 @@
 /** The steps of the searches `sessions`: all that can happen next in a state. */
 import { SESSION_ORDERS } from "../../session-orders.ts";
-import type { Budget } from "./bounds.ts";
+import { type Budget, FURTHER } from "./bounds.ts";
 import { ModelServer } from "./model-server.ts";
 import { SESSION, TIMEOUT_MS } from "./vocabulary.ts";
 import type { World } from "./world.ts";
@@ -34,17 +34,41 @@ export type Step = readonly [kind: keyof typeof STEP_KINDS, detail: string, run:
 /** The order of the steps depends only on the state. */
 export function stepsOf(world: World): Step[] {
   const steps = [...clientSteps(world), ...linkSteps(world), ...leaderSteps(world)];
-  if (world.nowMs < world.endMs) steps.push(["Tick", "", () => world.tick()]);
 
+  // Once the session is closed and has no connection, no property depends on time.
+  const isOver = world.ghost.isClosed && world.servers.every(({ connection }) => !connection);
+  if (world.nowMs < world.endMs && !isOver) steps.push(["Tick", "", () => world.tick()]);
+
+  const { further } = world.budget;
   return steps.filter(([kind]) => {
-    const part = STEP_KINDS[kind];
-    return part === null || (world.budget[part] ?? 0) > 0;
+    if (isFurther(world, kind)) return further === FURTHER.possible;
+    return further !== FURTHER.taken || !excludesFurther(world, kind);
   });
 }
 
-export function take(world: World, [kind, , run]: Step): void {
+function isFurther({ budget }: World, kind: Step[0]): boolean {
   const part = STEP_KINDS[kind];
-  if (part !== null) world.budget[part]!--;
+  return part !== null && !budget[part];
+}
+
+/** Whether a run can have this step or a further event, but not both. */
+function excludesFurther(world: World, kind: Step[0]): boolean {
+  if (kind === "Tick") return !world.isQuiet;
+  return STEP_KINDS[kind] !== null && world.budget.besideFurther === 0;
+}
+
+export function take(world: World, [kind, , run]: Step): void {
+  const { budget } = world;
+  const part = STEP_KINDS[kind];
+  if (isFurther(world, kind)) {
+    budget.further = FURTHER.taken;
+  } else {
+    if (excludesFurther(world, kind)) budget.further = FURTHER.excluded;
+    if (part !== null) {
+      budget[part]!--;
+      budget.besideFurther = Math.max(0, budget.besideFurther - 1);
+    }
+  }
 
   run();
   const { delays } = world.bounds;
@@ -73,7 +97,10 @@ function* clientSteps(world: World): Generator<Step> {
     if (server.unread.length > 0) {
       const arrive = (): void => {
         const late = server.unread.shift()!;
-        late.hasUnreadWrite = world.bounds.abandonsWrite ?? false;
+
+        // A later write would look like a client that has come back (docs/sessions.md, "Limits").
+        // Only a server that gets all connections can tell the difference.
+        late.hasUnreadWrite = movesTo === undefined;
         late.wasUsed = !late.hasUnreadWrite;
         gate.resume(late, SESSION, 0);
       };
@@ -158,7 +185,9 @@ function* leaderSteps(world: World): Generator<Step> {
   if (leader.hasQuorum) {
     const toggle = (): unknown => Object.assign(leader, { hasRoom: !leader.hasRoom });
     yield [leader.hasRoom ? "Block" : "Unblock", "the requests", toggle];
-    yield ["BystanderPing", "", () => leader.hearBystander()];
+    if (world.bounds.budget.bystanderPings) {
+      yield ["BystanderPing", "", () => leader.hearBystander()];
+    }
     yield* orders(world);
   }
 

@@ -4,7 +4,7 @@
  */
 import type { Environment } from "../../../src/common/io/environment.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { type Budget, IMMEDIATE, type SessionBounds } from "./bounds.ts";
+import { type Budget, FURTHER, IMMEDIATE, type SessionBounds } from "./bounds.ts";
 import { Ghost } from "./ghost.ts";
 import { ModelConnection } from "./model-connection.ts";
 import { ModelLeader } from "./model-leader.ts";
@@ -22,7 +22,8 @@ export class World {
     random: () => 0,
   });
 
-  readonly budget: Partial<Record<keyof Budget, number>>;
+  readonly budget: Partial<Record<keyof Budget, number>> &
+    Record<"further" | "besideFurther", number>;
   readonly ghost = new Ghost();
   readonly log: ModelTxn[] = [];
   readonly servers: ModelServer[];
@@ -40,7 +41,8 @@ export class World {
   constructor(bounds: SessionBounds) {
     this.bounds = Object.freeze(bounds);
     this.endMs = FIRST_TIME_MS + (bounds.lastsMs ?? Number.POSITIVE_INFINITY);
-    this.budget = { ...bounds.budget };
+    const { budget, besideFurther = Number.POSITIVE_INFINITY } = bounds;
+    this.budget = { ...budget, further: FURTHER.possible, besideFurther };
     this.servers = Array.from({ length: bounds.servers }, (_, at) => new ModelServer(at + 1, this));
     this.leader = new ModelLeader(1, this.servers.at(-1)!, this);
     for (const server of this.servers) {
@@ -55,6 +57,14 @@ export class World {
 
     if (bounds.session === "owner") home.write(connection, "lock");
     this.settle(delays);
+  }
+
+  /** Whether no message and no commit is under way. */
+  get isQuiet(): boolean {
+    const isIdle = this.servers.every(
+      ({ upward, downward }) => upward.length + downward.length === 0,
+    );
+    return isIdle && this.leader.proposals.length + this.strays.length === 0;
   }
 
   connect(timeoutMs: number): ModelConnection {
