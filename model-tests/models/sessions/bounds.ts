@@ -1,30 +1,37 @@
 /** What a search `sessions/…` begins with, and what can happen in it. */
 import type { WriteKind } from "./vocabulary.ts";
 
-/** How often each kind of step can happen in a run. Time, deliveries and commits have no limit. */
-export interface Budget {
-  readonly pings?: number;
-  readonly events?: number;
-  readonly writes?: number;
-  readonly moves?: number;
+/** For each kind of step, the part of the budget that it uses up; null if it has no limit. */
+export const STEP_KINDS = {
+  Tick: null,
+  ToLeader: null,
+  FromLeader: null,
+  Commit: null,
+  Join: null,
+  Unblock: null,
+  LateRequest: null,
+  Ping: "pings",
+  Event: "events",
+  Write: "writes",
+  Move: "moves",
+  // The client opens a connection and abandons it. Its ConnectRequest arrives at any time.
+  Dial: "dials",
+  Elect: "elections",
+  Relink: "relinks",
+  Restart: "restarts",
+  // A follower loads a tree from its leader or from its disk, without seeing its txns.
+  Snapshot: "snapshots",
+  PreVote: "preVotes",
+  Block: "blocks",
+  Order: "orders",
+  // A sign of life of a second session, which exists only if the budget has this part.
+  BystanderPing: "bystanderPings",
+} as const;
 
-  /** Connections that the client opens and abandons, whose ConnectRequests arrive at any time. */
-  readonly dials?: number;
-
-  readonly elections?: number;
-  readonly relinks?: number;
-  readonly restarts?: number;
-
-  /** Trees that a follower loads from its leader or from its disk, without seeing their txns. */
-  readonly snapshots?: number;
-
-  readonly preVotes?: number;
-  readonly blocks?: number;
-  readonly orders?: number;
-
-  /** Signs of life of a second session. Without this entry, there is no such session. */
-  readonly bystanderPings?: number;
-}
+/** How often each kind of event can happen in a run. */
+export type Budget = {
+  readonly [Part in NonNullable<(typeof STEP_KINDS)[keyof typeof STEP_KINDS]>]?: number;
+};
 
 /**
  * Beyond its budget, a run may have one further event of any kind. That multiplies the states, so

@@ -7,10 +7,10 @@ import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { THRESHOLDS } from "../../../src/common/threshold.ts";
 import { always, type Model, sometimes } from "../../model-checker/model.ts";
 import { type PlainStep, plainModel } from "../../model-checker/plain-model.ts";
-import type { SessionBounds } from "./bounds.ts";
+import { type SessionBounds, STEP_KINDS } from "./bounds.ts";
 import { PROPERTIES, type Property } from "./ghost.ts";
 import { keyOf, type Relevance, save } from "./object-graph.ts";
-import { STEP_KINDS, type Step, stepsOf, take } from "./steps.ts";
+import { type Step, stepsOf, take } from "./steps.ts";
 import { SESSION, TICK_MS, TIMEOUT_MS } from "./vocabulary.ts";
 import { World } from "./world.ts";
 

@@ -1,33 +1,9 @@
 /** The steps of the searches `sessions`: all that can happen next in a state. */
 import { SESSION_ORDERS } from "../../session-orders.ts";
-import { type Budget, FURTHER } from "./bounds.ts";
+import { FURTHER, STEP_KINDS } from "./bounds.ts";
 import { ModelServer } from "./model-server.ts";
 import { SESSION, TIMEOUT_MS } from "./vocabulary.ts";
 import type { World } from "./world.ts";
-
-/** For each kind of step, the part of the budget that it uses up. */
-export const STEP_KINDS = {
-  Tick: null,
-  ToLeader: null,
-  FromLeader: null,
-  Commit: null,
-  Join: null,
-  Unblock: null,
-  Ping: "pings",
-  Event: "events",
-  Write: "writes",
-  Move: "moves",
-  Dial: "dials",
-  LateRequest: null,
-  Elect: "elections",
-  Relink: "relinks",
-  Restart: "restarts",
-  Snapshot: "snapshots",
-  PreVote: "preVotes",
-  Block: "blocks",
-  Order: "orders",
-  BystanderPing: "bystanderPings",
-} as const satisfies Record<string, keyof Budget | null>;
 
 export type Step = readonly [kind: keyof typeof STEP_KINDS, detail: string, run: () => void];
 
