@@ -1,10 +1,7 @@
 /**
  * What can be done to a session apart from what its client, the clock and Zab do. The simulator
- * (the operation "order for a session") and the search `sessions/orders` both do all of these,
- * at any moment. So this is the one place at which to send a new event of the session chart:
- *
- *     revoke: ({ authority, session }) =>
- *       authority.tracker.send(session.sessionId, { type: "REVOKED" }),
+ * (the operation "order for a session") and every search `sessions/…` do all of these, at any
+ * moment. So this is the one place at which to send a new event of the session chart.
  */
 import type { SessionAuthority } from "../src/server/sessions/authority.ts";
 import type { ActiveSession } from "../src/server/sessions/upstream.ts";
