@@ -207,7 +207,7 @@ function boundsText(search: SessionSearch): string {
   if (movesTo !== undefined) parts.push(`moves only to s${movesTo}`);
   if (search.followersAreBehind) parts.push("followers lack the session at first");
   if (search.writesEarly) parts.push("writes behind a ConnectRequest");
-  if (besideFurther !== undefined) parts.push(`events beside a further one ≤ ${besideFurther}`);
+  if (besideFurther !== undefined) parts.push(`besideFurther ≤ ${besideFurther}`);
   if (search.hasLateTimers) parts.push("no timers at s1");
   if (lastsMs !== undefined) parts.push(`for ${lastsMs} ms`);
   if (delays !== undefined) parts.push(delays);
