@@ -1,30 +1,44 @@
 /** What a search `sessions/…` begins with, and what can happen in it. */
 import type { WriteKind } from "./vocabulary.ts";
 
-/** How often each kind of step can happen in a run. Time, deliveries and commits have no limit. */
-export interface Budget {
-  readonly pings?: number;
-  readonly events?: number;
-  readonly writes?: number;
-  readonly moves?: number;
+/** For each kind of step, the part of the budget that it uses up; null if it has no limit. */
+export const STEP_KINDS = {
+  Tick: null,
+  ToLeader: null,
+  FromLeader: null,
+  Commit: null,
+  Join: null,
+  Unblock: null,
+  LateRequest: null,
+  Ping: "pings",
+  Event: "events",
+  Write: "writes",
+  Move: "moves",
+  // The client opens a connection and abandons it. Its ConnectRequest arrives at any time.
+  Dial: "dials",
+  Elect: "elections",
+  Relink: "relinks",
+  Restart: "restarts",
+  // A follower loads a tree from its leader or from its disk, without seeing its txns.
+  Snapshot: "snapshots",
+  PreVote: "preVotes",
+  Block: "blocks",
+  Order: "orders",
+  // A sign of life of a second session, which exists only if the budget has this part.
+  BystanderPing: "bystanderPings",
+} as const;
 
-  /** Connections that the client opens and abandons, whose ConnectRequests arrive at any time. */
-  readonly dials?: number;
+/** How often each kind of event can happen in a run. */
+export type Budget = {
+  readonly [Part in NonNullable<(typeof STEP_KINDS)[keyof typeof STEP_KINDS]>]?: number;
+};
 
-  readonly elections?: number;
-  readonly relinks?: number;
-  readonly restarts?: number;
-
-  /** Trees that a follower loads from its leader or from its disk, without seeing their txns. */
-  readonly snapshots?: number;
-
-  readonly preVotes?: number;
-  readonly blocks?: number;
-  readonly orders?: number;
-
-  /** Signs of life of a second session. Without this entry, there is no such session. */
-  readonly bystanderPings?: number;
-}
+/**
+ * Beyond its budget, a run may have one further event of any kind. That multiplies the states, so
+ * in such a run no message or commit waits for the next half tick. They still come in every order.
+ * A higher value allows all the runs of a lower one.
+ */
+export const FURTHER = { taken: 0, excluded: 1, possible: 2 };
 
 /** What happens in the step that causes it, for each value of `SessionBounds.delays`. */
 export const IMMEDIATE = {
@@ -46,6 +60,10 @@ export interface SessionBounds {
   readonly followersAreBehind?: boolean;
 
   readonly budget: Budget;
+
+  /** How many of the budget's events a run with a further event may have. Default: all. */
+  readonly besideFurther?: number;
+
   readonly writeKinds?: readonly WriteKind[];
 
   /** The only server at which the client resumes its session. Default: any. */
@@ -53,9 +71,6 @@ export interface SessionBounds {
 
   /** Whether the client sends writes behind a ConnectRequest, as Java's client does. */
   readonly writesEarly?: boolean;
-
-  /** Whether an abandoned ConnectRequest arrives together with a write, and nothing follows it. */
-  readonly abandonsWrite?: boolean;
 
   /** The timeout that the client asks for when it resumes its session. */
   readonly askedMs?: number;
