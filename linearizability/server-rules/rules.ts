@@ -9,7 +9,8 @@ import { SESSION_GUARANTEES } from "../../spec/invariants/session.invariants.ts"
 export const SERVER_RULES = {
   TreeFollowsModel: "A server's znodes and sessions are those of the reference tree at its zxid.",
   SessionIdsAreNew: "No session is opened twice.",
-  SessionExpiresOnce: "A leader expires only a session that is still open.",
+  SessionExpiresOnce:
+    "A leader expires only a session that is still open, and refuses only one that is not.",
   ExpiryNotEarly: SESSION_GUARANTEES.ExpiryNotEarly,
   DeadlinesAreKept:
     "A leader expires a session when its deadline has passed, and sets no deadline far ahead.",

@@ -1,6 +1,6 @@
 import { formatZxid, type SessionId } from "../../spec/vocabulary.ts";
 import { OpCode } from "../../src/common/protocol/opcodes.ts";
-import { decodeTxn, type Txn } from "../../src/common/protocol/txn.ts";
+import { decodeTxn, REFUSAL_CXID, type Txn } from "../../src/common/protocol/txn.ts";
 import type { Server } from "../../src/server/server.ts";
 import { before } from "../refinement/intercept.ts";
 import { formatValue } from "../server-rules/difference.ts";
@@ -79,7 +79,8 @@ export class TreeWatch {
     const isAskedFor = type === OpCode.closeSession && this.closing.has(sessionId);
 
     this.#trees.add(txn, server.database.lastProcessedZxid, (previous) => {
-      if (cxid === 0 && !isAskedFor) checkLeaderTxn(txn, previous, server, this.#verdict);
+      const hasNoRequest = cxid === 0 ? !isAskedFor : cxid === REFUSAL_CXID;
+      if (hasNoRequest) checkLeaderTxn(txn, previous, server, this.#verdict);
     });
   }
 

@@ -284,6 +284,36 @@ test("a local session is not resumed while the leader has its write from before 
   expect(sessionIn(await resumed())).toBe(sessionId);
 });
 
+test.for([
+  ["is on its way to the leader", true],
+  ["reaches the old server afterwards", false],
+] as const)(
+  "a local session that another server calls expired gets no lock from a create that %s",
+  async ([, isForwarded]) => {
+    const ensemble = await startEnsemble(
+      1,
+      "localSessionsEnabled=true\nlocalSessionsUpgradingEnabled=true",
+    );
+    const home = ensemble.server(1);
+    const leader = ensemble.leader()!;
+    const old = await dial(ensemble, home);
+    const sessionId = sessionIn(await old(greeting(0n)));
+    const takeLock = () => old(request(1, ...op.create("/lock", { flags: 1 })));
+
+    ensemble.network.stall(home.name, leader.name, 500);
+    if (isForwarded) await takeLock();
+    const other = await dial(ensemble, ensemble.server(2));
+    expect(sessionIn(await other(greeting(sessionId)))).toBe(0n);
+
+    if (!isForwarded) await takeLock();
+    await ensemble.run(1000);
+    const { database } = leader.server!;
+    expect(database.sessions.has(sessionId)).toBe(false);
+    expect(database.tree.get("/lock")).toBeUndefined();
+    expect(ensemble.complaints()).toEqual([]);
+  },
+);
+
 test("a local session is upgraded under the next leader, although it has asked to close", async () => {
   const ensemble = await startEnsemble(
     1,

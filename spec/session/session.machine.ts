@@ -69,12 +69,7 @@ export type SessionEvent =
   /** An unanswered write of a local session may still reach the leader by another way. */
   | { readonly type: "WRITE_LOST" }
   /** The server of a local session has a new role. */
-  | {
-      readonly type: "ROLE_STARTED";
-      readonly isInTree: boolean;
-      readonly hasSentClose: boolean;
-      readonly isConnected: boolean;
-    };
+  | { readonly type: "ROLE_STARTED" };
 
 /** What the chart asks the session tracker to do. */
 export type SessionEffect =
@@ -89,6 +84,9 @@ export type SessionEffect =
 
 /** What the leader knows when a write arrives. */
 export interface WriteQuestion {
+  /** Whether it is the closeSession of a server that was told that the session is unknown. */
+  readonly isRefusal: boolean;
+
   /** The server that has sent the write, and the last txn that it had applied, if it says so. */
   readonly sender: ServerId;
   readonly appliedZxid: Zxid | undefined;
@@ -108,18 +106,16 @@ const sessionSetup = setup({
   guards: {
     // A server that had applied the last move had also stopped all older connections from writing.
     // The sender alone says less, because observers may share a follower and change it.
-    comesFromNewestConnection: (_, { sender, appliedZxid, owner, lastMoveZxid }: WriteQuestion) =>
-      appliedZxid === undefined ? owner === null || owner === sender : appliedZxid >= lastMoveZxid,
+    comesFromNewestConnection: (_, write: WriteQuestion) => {
+      const { isRefusal, sender, appliedZxid, owner, lastMoveZxid } = write;
+      if (isRefusal) return false;
+      return appliedZxid === undefined
+        ? owner === null || owner === sender
+        : appliedZxid >= lastMoveZxid;
+    },
 
     mayHaveBeenSentAway: (_, { timeoutMs, delayMs, tickTimeMs }: DelayQuestion) =>
       timeoutMs * CONFIRM_WITHIN < delayMs + tickTimeMs,
-
-    // A snapshot does not show whether the closeSession was committed. But the requests of a client
-    // that is still connected are submitted again, and one of them may need an upgrade.
-    closeMayBeCommitted: ({ event }) =>
-      event.type === "ROLE_STARTED" && event.hasSentClose && !event.isConnected,
-
-    isInTree: ({ event }) => event.type === "ROLE_STARTED" && event.isInTree,
   },
   delays: { lifetime: ({ event }) => ("timeoutMs" in event ? lifetimeMs(event) : 0) },
 });
@@ -182,11 +178,7 @@ const rootState = sessionSetup.createStateConfig({
         SESSION_OPENED: "handedOver",
         SESSION_CLOSED: "closed",
         WRITE_LOST: "closed",
-        ROLE_STARTED: [
-          { guard: "closeMayBeCommitted", target: "closed" },
-          { guard: "isInTree", target: "handedOver" },
-          { target: ".private" },
-        ],
+        ROLE_STARTED: ".private",
       },
       states: {
         private: {

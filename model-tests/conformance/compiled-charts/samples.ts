@@ -392,11 +392,6 @@ const all = [
     CREATE_PROPOSED: sessionTimes,
     INHERITED: sessionTimes,
     KEPT_LOCAL: sessionTimes,
-    ROLE_STARTED: record({
-      isInTree: fc.boolean(),
-      hasSentClose: fc.boolean(),
-      isConnected: fc.boolean(),
-    }),
   }),
   samples(standingMachine, none, {
     RECOVERED: record({

@@ -21,15 +21,10 @@ const STRANGER = 9 as ServerId;
 /** The timeout and half a tick. */
 const LIFETIME_MS = 7000;
 
-const NOTHING_KNOWN = { isInTree: false, hasSentClose: false, isConnected: false };
 const PAYLOADS: Readonly<Record<string, readonly object[]>> = {
   CREATE_PROPOSED: [TIMES],
   INHERITED: [TIMES],
   KEPT_LOCAL: [TIMES],
-  ROLE_STARTED: [{}, { isInTree: true }, { hasSentClose: true }].map((facts) => ({
-    ...NOTHING_KNOWN,
-    ...facts,
-  })),
 };
 
 const OUTPUTS_OF_HANDLERS: Readonly<Record<string, readonly string[]>> = {
@@ -106,7 +101,9 @@ export class SessionHarness extends RecordingHarness {
       { owner: OWNER },
       { owner: STRANGER },
     ]) {
-      this.outputs.push(`write ${errorName(this.#tracker.check({ sessionId, ...write }))}`);
+      this.outputs.push(
+        `write ${errorName(this.#tracker.check({ sessionId, cxid: 1, ...write }))}`,
+      );
     }
   }
 

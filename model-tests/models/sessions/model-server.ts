@@ -333,7 +333,7 @@ export class ModelServer {
         if (connection.write !== null) this.#forward(connection);
       },
       refuse: (connection) => {
-        ghost.require("ExpiredOnlyIfClosed", ghost.isClosed || !connection.isForGlobalSession);
+        ghost.require("ExpiredOnlyIfClosed", ghost.isClosed);
         end(connection);
       },
       answerClose: (connection) => {

@@ -141,6 +141,12 @@ export class Session {
   home: object | null = null;
   isReadOnly = false;
 
+  /** Whether another process has been asked for the session. */
+  hasLeftHome = false;
+
+  /** Whether a server has told a client that the session has expired. */
+  isCalledExpired = false;
+
   /** Whether the client has sent closeSession. */
   isGivenUp = false;
 

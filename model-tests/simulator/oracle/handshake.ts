@@ -46,10 +46,7 @@ interface StateAtArrival {
   /** Whether the session has certainly ended. */
   readonly hasEnded: boolean;
 
-  /** Whether the committed tree has the session. */
-  readonly isGlobal: boolean;
-
-  /** Whether it is a local session of this very process, and certainly has not expired. */
+  /** Whether it is a local session of this very process, and certainly has not expired here. */
   readonly isLocalAndAlive: boolean;
 }
 
@@ -77,7 +74,6 @@ export class Handshake {
   #atArrival: StateAtArrival = {
     mayBeDropped: true,
     hasEnded: false,
-    isGlobal: false,
     isLocalAndAlive: false,
   };
 
@@ -150,7 +146,6 @@ export class Handshake {
       hasEnded:
         ledger.committed.closedSessions.has(session.id) ||
         (isLocal && clock.nowMs > session.activeMs + maxLifeMs),
-      isGlobal: ledger.committed.tree.sessions.has(session.id),
       isLocalAndAlive:
         isLocal &&
         session.home === process &&
@@ -176,6 +171,7 @@ export class Handshake {
     // A timeout of 0 tells the client that its session has expired.
     if (timeOut === 0) {
       verdict.require("ExpiredOnlyIfClosed", request.sessionId !== 0n && !this.#mustLive, describe);
+      if (this.session !== null) this.session.isCalledExpired = true;
       return;
     }
 
@@ -269,20 +265,18 @@ export class Handshake {
     const { session } = this;
 
     if (session === null || session.isGivenUp) return false;
-    const { tree, closedSessions } = ledger.committed;
+    if (ledger.committed.tree.sessions.has(session.id)) return true;
 
-    if (!facts.config.localSessionsEnabled) return tree.sessions.has(session.id);
-    return (
-      !closedSessions.has(session.id) &&
-      (this.#atArrival.isGlobal ||
-        (this.#atArrival.isLocalAndAlive && facts.quietSinceMs <= this.arrivedMs))
-    );
+    // Another server that is asked for a local session closes it.
+    const { isLocalAndAlive } = this.#atArrival;
+    return isLocalAndAlive && !session.hasLeftHome && facts.quietSinceMs <= this.arrivedMs;
   }
 
   /** Records that this connection has asked for the session, with the right password. */
   #attach(session: Session): void {
     const { connection, facts, process } = this.#context;
     this.session = session;
+    session.hasLeftHome ||= process !== session.home;
 
     // Only a server that does not know the session yet may pass on a longer timeout than it was
     // opened with.

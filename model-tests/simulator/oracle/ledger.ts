@@ -28,7 +28,7 @@ import { QUOTAS, ZnodeTree } from "../../../spec/models/znode-tree.ts";
 import { counterOf, type Zxid } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { KeeperOpCode, OpCode } from "../../../src/common/protocol/opcodes.ts";
-import { isStartTxn, MOVE_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
+import { isStartTxn, MOVE_CXID, REFUSAL_CXID, type Txn } from "../../../src/common/protocol/txn.ts";
 import type { Server } from "../../../src/server/server.ts";
 import { CONFIG_PATH } from "../../../src/server/tree/database.ts";
 import {
@@ -122,7 +122,8 @@ export class Ledger {
   /** Judges a proposal that follows the version `previous`, and adds its version. */
   proposed(txn: Txn, previous: Version, proposer: Proposer): void {
     const { zxid, sessionId, cxid, type } = txn;
-    const hasNoRequest = cxid === 0 || cxid === MOVE_CXID || sessionId === 0n || isStartTxn(txn);
+    const hasNoRequest =
+      [0, MOVE_CXID, REFUSAL_CXID].includes(cxid) || sessionId === 0n || isStartTxn(txn);
     const { calls, ...expectation } = hasNoRequest
       ? { ...this.#judgeLeaderTxn(txn, previous, proposer), calls: [] }
       : this.#judgeClientTxn(txn, previous, proposer);
@@ -203,6 +204,11 @@ export class Ledger {
     }
     if (body.type === OpCode.createSession) {
       session.activeMs = Math.max(session.activeMs, clock.nowMs);
+      verdict.require(
+        "ExpiredOnlyIfClosed",
+        !session.isCalledExpired,
+        () => `${session} is created at ${hex(zxid)}, after it was called expired`,
+      );
     }
 
     // A closeSession without a cxid is an expiry. The client must have given up before that.
@@ -298,6 +304,8 @@ export class Ledger {
         session.timeoutsMs.length === 0 || session.timeoutsMs.includes(body.timeOut);
       verdict.require("HandshakeFollowsModel", isGranted, proposes);
     } else if (body.type === OpCode.closeSession) {
+      if (txn.cxid === REFUSAL_CXID) return this.#close(txn, tree);
+
       const silence = this.#silenceOf(session, tree, proposer);
       verdict.require(
         "ExpiryNotEarly",

@@ -420,6 +420,12 @@ export function isSessionMove({ cxid, body }: Txn): boolean {
   return cxid === MOVE_CXID && body.type === OpCode.error && body.err === ErrorCode.SESSIONMOVED;
 }
 
+/**
+ * The cxid of a *refusal*: the closeSession that a server submits before it tells a client that a
+ * session which may be local has expired. It fails if the session has been upgraded meanwhile.
+ */
+export const REFUSAL_CXID = -18;
+
 // ---- start txns
 
 /**

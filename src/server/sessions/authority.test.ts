@@ -15,7 +15,7 @@ function confirmationAfter(count: number) {
       tickTimeMs: 2000,
       floorMs: () => 0,
       database: { sessions, ephemeralOwners: () => [], ephemeralsOf: () => [] },
-      gate: { revalidated() {}, renewed() {} },
+      gate: { revalidated() {}, renewed() {}, hasLocalSessions: false },
       environment: { monotonicMs: () => nowMs, wallMs: () => nowMs, random: () => 0 },
       counters: { sessionsExpired: 0 },
       logger() {},

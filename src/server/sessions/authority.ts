@@ -63,7 +63,10 @@ export interface AuthorityOptions {
   readonly database: Pick<Database, "sessions" | "ephemeralOwners" | "ephemeralsOf">;
 
   /** This server's own gate. */
-  readonly gate: Pick<SessionGate<SessionConnection>, "revalidated" | "renewed">;
+  readonly gate: Pick<
+    SessionGate<SessionConnection>,
+    "revalidated" | "renewed" | "hasLocalSessions"
+  >;
 
   readonly environment: Environment;
   readonly counters: Pick<ServerCounters, "sessionsExpired">;
@@ -101,6 +104,7 @@ export class SessionAuthority implements AuthorityLink {
 
     this.tracker = new SessionTracker({
       tickTimeMs: options.tickTimeMs,
+      hasLocalSessions: options.gate.hasLocalSessions,
       tracer: options.tracer,
       unexpected: (state, event) => options.unexpected("session", state, event),
       perform: (effect, id) => {

@@ -10,15 +10,15 @@
  * The searches `sessions` compare and restore the state of this folder's objects. So fields that
  * change are `private`, because a `#field` cannot be read from outside.
  */
-import type { SessionId } from "../../../spec/vocabulary.ts";
+import { type SessionId, ZERO_ZXID, type Zxid } from "../../../spec/vocabulary.ts";
 import { required } from "../../common/assert.ts";
 import { OpCode } from "../../common/protocol/opcodes.ts";
-import { isSessionMove, type Txn } from "../../common/protocol/txn.ts";
+import { isSessionMove, REFUSAL_CXID, type Txn } from "../../common/protocol/txn.ts";
 import type { GateOptions, SessionConnection } from "./gate-options.ts";
 import { Leases } from "./leases.ts";
 import { LocalSessions } from "./local-sessions.ts";
 import { OrphanedWrites } from "./orphaned-writes.ts";
-import { creationOf, type Upstream, type WriteRequest } from "./upstream.ts";
+import { creationOf, ownRequest, type Upstream, type WriteRequest } from "./upstream.ts";
 import { WriteFence } from "./write-access.ts";
 
 /** If a move takes longer than this, its client is answered before the move is committed. */
@@ -40,6 +40,9 @@ export class SessionGate<C extends SessionConnection> {
   /** null unless `localSessionsEnabled` is set or this server is read-only. */
   private local: LocalSessions | null = null;
 
+  /** The last txn that was applied or loaded. */
+  private lastZxid = ZERO_ZXID;
+
   /** This server's role; null between two roles. */
   private upstream: Upstream | null = null;
 
@@ -52,7 +55,11 @@ export class SessionGate<C extends SessionConnection> {
       markActive: this.markActive,
       confirmed: (connection) => this.#answerBeforeMove(connection),
     });
-    this.fence = new WriteFence(options.clients);
+    this.fence = new WriteFence(options.clients, (zxid) => this.#treeReplaced(zxid));
+  }
+
+  get hasLocalSessions(): boolean {
+    return this.#options.settings.localSessionsEnabled;
   }
 
   get localSessionCount(): number {
@@ -202,6 +209,7 @@ export class SessionGate<C extends SessionConnection> {
    */
   applied(txn: Txn, connection: C | undefined): void {
     const { sessionId } = txn;
+    this.lastZxid = txn.zxid;
 
     if (isSessionMove(txn)) {
       // The session's orphans need not be remembered any more. A later connection is served only
@@ -246,7 +254,7 @@ export class SessionGate<C extends SessionConnection> {
 
     // The leader does not know a local session, so for such a session its "no" does not count.
     if (!isAlive && !this.local?.has(sessionId)) {
-      this.#ended(connection, "expired");
+      this.#refuse(connection);
       return;
     }
 
@@ -268,6 +276,12 @@ export class SessionGate<C extends SessionConnection> {
 
   get #role(): Upstream {
     return required(this.upstream, "Only a server that has a role takes requests for its leader.");
+  }
+
+  /** A txn that the new tree has skipped may have closed any local session, so they all end. */
+  #treeReplaced(zxid: Zxid): void {
+    if (zxid > this.lastZxid) this.local = null;
+    this.lastZxid = zxid;
   }
 
   #attach(connection: C, sessionId: SessionId): void {
@@ -348,7 +362,24 @@ export class SessionGate<C extends SessionConnection> {
     }
   }
 
-  /** If `#revalidate` has waited for the writes of an earlier connection, it tries again. */
+  /**
+   * The leader does not have the session. But it may be another server's local session, whose
+   * upgrade can still arrive. So it is closed first, and `applied` tells the client.
+   */
+  #refuse(connection: C): void {
+    const { serverId, asksQuorum } = this.#role;
+
+    // Apache's leader would close the session even if it had been upgraded meanwhile.
+    if (!this.hasLocalSessions || !asksQuorum) {
+      this.#ended(connection, "expired");
+      return;
+    }
+
+    const cxid = REFUSAL_CXID;
+    this.#role.submit(ownRequest(serverId, connection.sessionId, OpCode.closeSession, { cxid }));
+  }
+
+  /** Asks again, after the writes of an earlier connection or after a refusal that has failed. */
   #writeApplied(connection: C): void {
     const isPostponed = !connection.createsSession && !this.revalidations.has(connection.sessionId);
     if (this.upstream !== null && isPostponed) this.#revalidate(connection);

@@ -20,9 +20,7 @@ export interface LocalSessionEnds {
   expired(id: SessionId): void;
 }
 
-type LocalOptions = Pick<GateOptions<unknown>, "settings" | "database" | "environment"> & {
-  readonly clients: { readonly bySession: ReadonlyMap<SessionId, unknown> };
-};
+type LocalOptions = Pick<GateOptions<unknown>, "settings" | "environment">;
 
 /**
  * Sessions that only this server knows, so that creating and closing them takes no txn
@@ -79,18 +77,9 @@ export class LocalSessions {
     this.tracker.touch(id, timeoutMs, HERE, this.#nowMs);
   }
 
-  /** The last leader may or may not have committed an upgrade or a close. */
+  /** An upgrade that is not applied by now may be lost, so the next write asks for it again. */
   roleStarted(): void {
-    const { clients, database } = this.#options;
-
-    for (const [id, session] of this.tracker.sessions) {
-      this.tracker.send(id, {
-        type: "ROLE_STARTED",
-        isInTree: database.sessions.has(id),
-        hasSentClose: session.hasSentClose,
-        isConnected: clients.bySession.has(id),
-      });
-    }
+    for (const id of this.tracker.sessions.keys()) this.tracker.send(id, { type: "ROLE_STARTED" });
   }
 
   /**
@@ -106,7 +95,6 @@ export class LocalSessions {
       // Behind unanswered requests, a closeSession goes to the leader, whose txn keeps the order.
       const isAnswered = this.has(sessionId) && this.#ends.tryClose(sessionId);
       if (isAnswered) this.tracker.send(sessionId, { type: "CLOSED_HERE" });
-      session.hasSentClose = true;
       return isAnswered;
     }
 

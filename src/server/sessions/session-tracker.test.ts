@@ -27,7 +27,7 @@ function tracking(...created: (readonly [atMs: number, timeoutMs?: number])[]) {
     return closed.splice(0).sort();
   };
   const write = (owner: ServerId, appliedZxid?: number, n = 1) =>
-    sessions.check({ sessionId: id(n), owner, appliedZxid: appliedZxid as Zxid });
+    sessions.check({ sessionId: id(n), cxid: 1, owner, appliedZxid: appliedZxid as Zxid });
   return { sessions, expire, write };
 }
 

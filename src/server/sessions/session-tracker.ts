@@ -18,6 +18,7 @@ import { compileTable, UNEXPECTED } from "../../common/charts/compiled-table.ts"
 import type { HandlersOf, HotFunctions } from "../../common/charts/hot-handlers.ts";
 import type { RemoteAddress } from "../../common/io/inputs-and-effects.ts";
 import { ErrorCode } from "../../common/protocol/error-codes.ts";
+import { REFUSAL_CXID } from "../../common/protocol/txn.ts";
 import type { Tracer } from "../../common/telemetry/tracer.ts";
 import { type Expiring, ExpiryQueue, NO_BUCKET } from "./expiry-queue.ts";
 import type { ActiveSession, WriteRequest } from "./upstream.ts";
@@ -34,6 +35,9 @@ const mayHaveBeenSentAway = checkedGuard<typeof sessionMachine, DelayQuestion>(
   "live",
   "TIME_LOST",
 );
+
+/** Maximum number of closed sessions that are remembered. */
+const MAX_CLOSED_SESSIONS = 100_000;
 
 /** Times are monotonic, in ms. */
 export class TrackedSession implements Expiring {
@@ -54,9 +58,6 @@ export class TrackedSession implements Expiring {
   /** Zxid of the session's last move in this epoch; 0 if there was none. */
   lastMoveZxid = 0;
 
-  /** For a local session: whether its closeSession has gone to the leader. */
-  hasSentClose = false;
-
   /** For the log: when and by which server the client was last heard, and its address. */
   heardAtMs: number;
   heardBy: ServerId | null;
@@ -76,17 +77,22 @@ export class TrackedSession implements Expiring {
   }
 }
 
+type CheckedWrite = Pick<WriteRequest, "sessionId" | "cxid" | "owner" | "appliedZxid">;
+
 /** The chart's hot events. `heardBy` and `owner` are the server of the session's client. */
 interface SessionFunctions {
   TOUCHED(session: TrackedSession, timeoutMs: number, heardBy: ServerId, nowMs: number): void;
   RESUMED(session: TrackedSession, timeoutMs: number, owner: ServerId, nowMs: number): void;
-  WRITE(session: TrackedSession, request: Pick<WriteRequest, "owner" | "appliedZxid">): ErrorCode;
+  WRITE(session: TrackedSession, request: CheckedWrite): ErrorCode;
   FLOOR_RAISED(session: TrackedSession, floorMs: number): void;
   TIME_LOST(session: TrackedSession, delayMs: number, nowMs: number): void;
 }
 
 export interface SessionTrackerOptions {
   readonly tickTimeMs: number;
+
+  /** Whether an unknown session may be another server's local one. */
+  readonly hasLocalSessions?: boolean;
 
   /** Performs the effects that the tracker cannot perform itself. */
   perform(effect: Exclude<SessionEffect["type"], "session.forget">, id: SessionId): void;
@@ -101,6 +107,10 @@ export interface SessionTrackerOptions {
 /** The sessions that one server tracks. An event for any other session changes nothing. */
 export class SessionTracker {
   readonly sessions = new Map<SessionId, TrackedSession>();
+
+  /** With local sessions: the closed sessions, which must not be mistaken for local ones. */
+  readonly closed = new Set<SessionId>();
+
   private readonly queue: ExpiryQueue<TrackedSession>;
 
   readonly #options: SessionTrackerOptions;
@@ -124,7 +134,7 @@ export class SessionTracker {
     owner: ServerId | null,
     nowMs: number,
   ): void {
-    if (this.sessions.has(sessionId)) return;
+    if (this.sessions.has(sessionId) || this.closed.has(sessionId)) return;
 
     const session = new TrackedSession({ sessionId, timeoutMs }, owner, nowMs);
     const event = { type, timeoutMs, tickTimeMs: this.#options.tickTimeMs };
@@ -137,6 +147,8 @@ export class SessionTracker {
 
   /** Takes a step of the session's chart. Returns false if its state does not handle the event. */
   send(id: SessionId, event: SessionEvent): boolean {
+    if (event.type === "CLOSE_PROPOSED" && this.#options.hasLocalSessions) this.#rememberClosed(id);
+
     const session = this.sessions.get(id);
     if (session === undefined) return false;
 
@@ -194,7 +206,7 @@ export class SessionTracker {
   }
 
   /** Whether the session may make this write: OK, SESSIONEXPIRED or SESSIONMOVED. */
-  check(request: Pick<WriteRequest, "sessionId" | "owner" | "appliedZxid">): ErrorCode {
+  check(request: CheckedWrite): ErrorCode {
     const session = this.sessions.get(request.sessionId);
     const write = session && this.#hot[session.state]!.WRITE;
     if (session === undefined || write === undefined) return ErrorCode.SESSIONEXPIRED;
@@ -230,6 +242,13 @@ export class SessionTracker {
 
     this.send(session.id, { type: table.timers[session.state]!.eventType } as SessionEvent);
     return true;
+  }
+
+  /** Adds a session to the closed ones, and forgets the oldest if there are too many. */
+  #rememberClosed(id: SessionId): void {
+    const { closed } = this;
+    closed.add(id);
+    if (closed.size > MAX_CLOSED_SESSIONS) closed.delete(closed.values().next().value!);
   }
 
   #trace(session: TrackedSession, event: string): void {
@@ -268,9 +287,10 @@ function handlersFor(tickTimeMs: number): HandlersOf<SessionHot, SessionFunction
       touch(session, timeoutMs, owner, nowMs);
     },
 
-    "session.write": (session, { owner: sender, appliedZxid }) => {
+    "session.write": (session, { cxid, owner: sender, appliedZxid }) => {
       const { owner, lastMoveZxid } = session;
-      if (!comesFromNewestConnection({ sender, appliedZxid, owner, lastMoveZxid })) {
+      const isRefusal = cxid === REFUSAL_CXID;
+      if (!comesFromNewestConnection({ isRefusal, sender, appliedZxid, owner, lastMoveZxid })) {
         return ErrorCode.SESSIONMOVED;
       }
 

@@ -17,6 +17,7 @@ const MIN_ENTRIES_BETWEEN_PRUNES = threshold("newest sockets", 1000, 1);
 
 export class WriteFence<C extends SessionConnection> {
   readonly #clients: Clients<C>;
+  readonly #onTreeReplaced: (zxid: Zxid) => void;
 
   /** The zxid of the last loaded tree. Any txn up to it may have been any session's move. */
   private loadedZxid = ZERO_ZXID;
@@ -31,8 +32,9 @@ export class WriteFence<C extends SessionConnection> {
   private readonly newestSockets = new Map<SessionId, number>();
   private pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES.value;
 
-  constructor(clients: Clients<C>) {
+  constructor(clients: Clients<C>, onTreeReplaced: (zxid: Zxid) => void) {
     this.#clients = clients;
+    this.#onTreeReplaced = onTreeReplaced;
   }
 
   resumed(connection: C, sessionId: SessionId, lastZxidSeen: number): void {
@@ -56,6 +58,7 @@ export class WriteFence<C extends SessionConnection> {
   treeReplaced(zxid: Zxid): void {
     this.loadedZxid = zxid;
     this.lastMoveZxids.clear();
+    this.#onTreeReplaced(zxid);
   }
 
   /** Takes a step of the connection's chart. Returns its effect, on which a write depends. */

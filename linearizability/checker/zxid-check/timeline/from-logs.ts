@@ -13,7 +13,7 @@
 import { group } from "d3-array";
 import { ErrorCode, errorName } from "../../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../../src/common/protocol/opcodes.ts";
-import { MOVE_CXID } from "../../../../src/common/protocol/txn.ts";
+import { MOVE_CXID, REFUSAL_CXID } from "../../../../src/common/protocol/txn.ts";
 import type { History } from "../../../history/history.ts";
 import { writeOf } from "../../../history/logged-writes.ts";
 import { isWrite, Op, Outcome } from "../../../history/operations.ts";
@@ -393,11 +393,15 @@ class Resolver {
         const { session, cxid, type } = this.#headers;
         if (recorded[session[row]!] !== 1 || type[row] === OpCode.deleteContainer) continue;
 
-        // A leader logs an error txn when it transfers the leadership and when a session moves.
-        // Such a txn changes nothing.
-        if ((session[row] === noSession || cxid[row] === MOVE_CXID) && type[row] === OpCode.error) {
-          continue;
-        }
+        // A leader logs an error txn when it transfers the leadership, when a session moves, and
+        // when a closed session is to be upgraded. Such a txn changes nothing.
+        const isLateUpgrade = cxid[row] === 0 && this.#loggedError(row) === "SESSIONEXPIRED";
+        const isOfLeader = session[row] === noSession || cxid[row] === MOVE_CXID || isLateUpgrade;
+        if (isOfLeader && type[row] === OpCode.error) continue;
+
+        // A server closes a session before it calls it expired, if that session may be local.
+        const isCloseOrError = type[row] === OpCode.closeSession || type[row] === OpCode.error;
+        if (cxid[row] === REFUSAL_CXID && isCloseOrError) continue;
 
         const zxid = this.#log.zxids[row]!;
         const original = claimed.get(keyOf(session[row]!, cxid[row]!));

@@ -10,7 +10,7 @@
  * answer cannot overtake the writes that made it fail.
  */
 
-import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
+import type { Zxid } from "../../../../spec/vocabulary.ts";
 import type { Environment } from "../../../common/io/environment.ts";
 import { slabPool } from "../../../common/io/slab.ts";
 import { reportProgress } from "../../../common/progress.ts";
@@ -84,9 +84,6 @@ export interface EntryKeeper {
 /** A longer txn gets a slab of its own size, in which it can be kept without another copy. */
 const WRITER_SLAB_BYTES = threshold("prepared txns", 8192, 256);
 
-/** Maximum number of closed sessions that are remembered. */
-const MAX_CLOSED_SESSIONS = 100_000;
-
 /**
  * Bytes that the txn of one node can have in addition to its request: header, digest, and a
  * sequence number.
@@ -116,12 +113,6 @@ export class Prepare {
   readonly #maxListBytes: number;
   readonly #reconfigure: Reconfigure;
   readonly #localSessionsEnabled: boolean;
-
-  /**
-   * Only with local sessions: closed sessions, whose late requests must not be mistaken for those
-   * of another server's local session.
-   */
-  readonly #closedSessions = new Set<SessionId>();
 
   readonly #writer = new JuteWriter(WRITER_SLAB_BYTES.value, slabPool);
   readonly #reader = new JuteReader(Buffer.alloc(0));
@@ -243,6 +234,9 @@ export class Prepare {
 
     switch (request.op) {
       case OpCode.createSession: {
+        // The upgrade of a local session may arrive after another server has closed that session.
+        if (this.#tracker.closed.has(sessionId)) return ErrorCode.SESSIONEXPIRED;
+
         const { timeOut } = CreateSessionRequest.read(this.#reader);
         const session = { sessionId, timeoutMs: timeOut };
         this.#tracker.add("CREATE_PROPOSED", session, owner, this.#environment.monotonicMs());
@@ -362,7 +356,7 @@ export class Prepare {
     const mayBeLocal =
       this.#localSessionsEnabled &&
       !this.#tracker.sessions.has(sessionId) &&
-      !this.#closedSessions.has(sessionId);
+      !this.#tracker.closed.has(sessionId);
     if (sessionError !== ErrorCode.SESSIONEXPIRED || !mayBeLocal) return sessionError;
 
     // An unknown session is taken for a local one, which only its own server knows. It may write,
@@ -464,21 +458,9 @@ export class Prepare {
     // list of its nodes has been made.
     const { nodes, pending } = this.#change.endSession(sessionId, zxid);
     this.#tracker.send(sessionId, { type: "CLOSE_PROPOSED" });
-    if (this.#localSessionsEnabled) this.#rememberClosed(sessionId);
 
     const paths = closingPaths(this.#database.tree, nodes, pending, this.#maxListBytes);
     return { type: OpCode.closeSession, paths };
-  }
-
-  /** Adds a session to the closed ones, and forgets the oldest if there are too many. */
-  #rememberClosed(sessionId: SessionId): void {
-    this.#closedSessions.add(sessionId);
-    if (this.#closedSessions.size <= MAX_CLOSED_SESSIONS) return;
-
-    for (const oldest of this.#closedSessions) {
-      this.#closedSessions.delete(oldest);
-      return;
-    }
   }
 }
 
