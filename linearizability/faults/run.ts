@@ -41,7 +41,7 @@ import type { Workload, WorkloadContext } from "../workloads/workload-context.ts
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { ProgramLoad, settingsFor } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { floorsOnBusyMachine, mostFaultsIn, quietMsOf, type RunPlan } from "./tiers.ts";
+import { mostFaultsIn, quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -51,6 +51,12 @@ const MIN_PER_SECOND = 420;
 
 /** Shorter than a fault lasts, so that a paused server misses the end of sessions. */
 const SESSION_MS = 3000;
+
+/** A run that lacks responses goes on, for up to this multiple of its planned duration. */
+const MAX_DURATION_FACTOR = 5;
+
+/** On two cores, a run's own processes keep each other waiting for up to half of the time. */
+const USUAL_CPU_SHARE = 0.5;
 
 const FLUSH_MS = 100;
 
@@ -245,7 +251,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
   return { findings, mishaps, skipped, interrupted, program: program?.summary };
 }
 
-/** Waits for the end of the faults. Returns floors that are fair for the CPU time they have had. */
+/** Waits for the end of the faults. On a busy machine, the floors set no limit for a recovery. */
 async function floorsAfter(
   faults: Promise<void>,
   cluster: Testbed,
@@ -259,15 +265,15 @@ async function floorsAfter(
   await faults.finally(() => clearInterval(reading));
 
   const cpuShare = (cluster.timeoutClockMs() - adjustedStartMs) / (performance.now() - startMs);
-  const lowered = plan.program ? null : floorsOnBusyMachine(plan.floors, cpuShare);
-  if (lowered === null) return { floors: plan.floors };
+  if (plan.program || cpuShare >= USUAL_CPU_SHARE) return { floors: plan.floors };
 
+  // A mere restart can then take the whole pause between two faults.
   const percent = Math.round(100 - 100 * cpuShare);
   say(
     `the machine is busy: the run waited for a core for ${percent} % ` +
-      "of its time, so it needs less throughput, and its recovery time is not checked",
+      "of its time, so its recovery time is not checked",
   );
-  return { floors: lowered, busyShare: 1 - cpuShare };
+  return { floors: { ...plan.floors, recoveredShare: 0 }, busyShare: 1 - cpuShare };
 }
 
 /** Starts the servers of the plan, or attaches to those that run already. */
@@ -374,6 +380,18 @@ async function injectFaults(
   }
 
   await injector.rest(Math.max(0, untilMs - performance.now()));
+
+  // A verdict needs a number of responses, however long they take. A program ends by itself.
+  const { counts } = recorder;
+  const { completed = 0 } = plan.floors;
+  const limitMs = untilMs + (MAX_DURATION_FACTOR - 1) * plan.seconds * 1000;
+  const goesOn = (): boolean =>
+    counts.ok + counts.fail < completed &&
+    performance.now() < limitMs &&
+    !(program || injector.over || cluster.hasLostQuorumForGood);
+
+  if (goesOn()) say(`the load goes on until ${completed} operations have a response`);
+  while (goesOn()) await cluster.time.sleep(REST_STEP_MS, signal);
 }
 
 /**

@@ -2,7 +2,7 @@
 import { expect, test } from "vitest";
 import { systemOf } from "../../harness/processes/system.ts";
 import { NEMESES } from "../nemeses/index.ts";
-import { floorsOnBusyMachine, planRun, tierPlans } from "./tiers.ts";
+import { planRun, tierPlans } from "./tiers.ts";
 
 const subject = { seed: 1, load: 1, system: systemOf({}) } as const;
 
@@ -31,18 +31,4 @@ test("each nightly run has every nemesis that processes can have, and other work
   const missing = NEMESES.map(({ name }) => name).filter((name) => !planned.includes(name));
   expect(missing).toEqual(["clock-drift"]);
   expect(second![0]!.workloads).not.toEqual(first![0]!.workloads);
-});
-
-test("a busy machine lowers the floors of throughput, and no others", () => {
-  const others = { leaderChanges: 2, determinateShare: 0.95, recoveryWithinMs: 10_000 };
-  const floors = { completed: 8000, offeredPerSecond: 200, recoveredShare: 0.8, ...others };
-
-  expect(floorsOnBusyMachine(floors, 0.65)).toBeNull();
-  expect(floorsOnBusyMachine(floors, 0)).toMatchObject({ completed: 2000 });
-  expect(floorsOnBusyMachine(floors, 0.25)).toEqual({
-    completed: 4000,
-    offeredPerSecond: 100,
-    recoveredShare: 0,
-    ...others,
-  });
 });

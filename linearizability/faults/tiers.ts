@@ -287,37 +287,10 @@ function floorsOf(asked: Asked): Floors {
     ? 0.4
     : 1 - (mostFaultsIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {
-    completed: Math.floor(100 * seconds * load),
-    offeredPerSecond: Math.floor(300 * load * calmShare),
+    completed: Math.floor(Math.max(100, 300 * calmShare) * seconds * load),
     determinateShare: workloads.some((name) => UNCERTAIN.includes(name)) ? 0.75 : 0.95,
     // Always present, even if 0, so that the checker need not derive it from the names.
     leaderChanges: aimsAtLeaders ? Math.max(1, Math.floor(expected)) : 0,
     ...(everything ? {} : { recoveredShare: 0.8, recoveryWithinMs: 10_000 }),
-  };
-}
-
-/** On two cores, a run's own processes keep each other waiting for up to half of the time. */
-const USUAL_CPU_SHARE = 0.5;
-
-/** However busy the machine is, a run must reach this share of its floors. */
-const MIN_SPEED = 0.25;
-
-/**
- * Lowers the floors of throughput as far as other programs have slowed the run down.
- * @param cpuShare the share of the time in which no process of the run has waited for a core
- * @returns null if the machine was not busy
- */
-export function floorsOnBusyMachine(floors: Floors, cpuShare: number): Floors | null {
-  const speed = Math.max(MIN_SPEED, cpuShare / USUAL_CPU_SHARE);
-  const { completed, offeredPerSecond } = floors;
-  if (speed >= 1) return null;
-
-  return {
-    ...floors,
-    ...(completed && { completed: Math.ceil(completed * speed) }),
-    ...(offeredPerSecond && { offeredPerSecond: Math.ceil(offeredPerSecond * speed) }),
-
-    // A mere restart can then take the whole pause between two faults.
-    recoveredShare: 0,
   };
 }

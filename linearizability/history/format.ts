@@ -73,9 +73,6 @@ const Floors = S.Struct({
   /** Number of elections after the first, counted by `server` lines with state "leading". */
   leaderChanges: optional(NonNegative),
 
-  /** Requests per second during the load phase. */
-  offeredPerSecond: optional(NonNegative),
-
   /**
    * Share of the initial throughput that must be reached within `recoveryWithinMs` after each heal.
    */
@@ -162,7 +159,7 @@ export const RunManifest = S.Struct({
   floors: Floors,
 
   /**
-   * Set if the floors were lowered, because the run waited for a core for this share of its time.
+   * Set if the run waited for a core for this share of its time, so its recovery is not timed.
    */
   busyShare: S.optional(S.Number),
 });

@@ -18,7 +18,6 @@ import { resultOfProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { locateInCode } from "../checker/verdict/print.ts";
 import {
-  describeBusyMachine,
   describeLeftOut,
   describeServers,
   guaranteesOf,
@@ -178,7 +177,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
       {program && <p>{program.text}</p>}
-      {[describeBusyMachine(judgement), leftOut].map((text) => text !== null && <p>{text}</p>)}
+      {leftOut !== null && <p>{leftOut}</p>}
     </Head>
   );
 }

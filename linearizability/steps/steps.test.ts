@@ -105,7 +105,7 @@ describe("a run of the unchanged servers", () => {
   test("says in its verdict that the machine was busy", () => {
     const { sentence } = checkLinearizability(copyOfRun({ busyShare: 0.8 }));
 
-    expect(sentence).toMatch(/weak evidence.* 80 % of its time.*how soon the throughput returns/);
+    expect(sentence).toMatch(/how soon the throughput returns after a fault \(busy machine\)/);
   });
 });
 

@@ -193,18 +193,10 @@ export function doubtsOf(history: History, manifest: RunManifest, figures: Figur
   }
 
   const {
-    offeredPerSecond = 0,
     determinateShare = 0,
     recoveredShare = 0,
     recoveryWithinMs = DEFAULT_RECOVERY_WITHIN_MS,
   } = floors;
-  if (figures.offeredPerSecond < offeredPerSecond) {
-    addDoubt(
-      `The clients sent only ${figures.offeredPerSecond.toFixed(0)} operations per second; a ` +
-        `verdict needs at least ${offeredPerSecond}.`,
-    );
-  }
-
   if (figures.determinateShare < determinateShare) {
     const share = percent(figures.determinateShare);
     const floor = percent(determinateShare);

@@ -161,19 +161,8 @@ export function describeVerdict(judgement: Judgement): string {
   }
 
   const lacks = first === undefined ? "" : `; it lacks Zoetrope's ${titleOf(first)}`;
-  const limits = [describeBusyMachine(judgement), describeLeftOut(judgement)].filter(Boolean);
-  return `valid under ${MODEL}${lacks}${limits.length === 0 ? "" : `. ${limits.join(" ")}`}`;
-}
-
-/** A sentence about a run that has had less time on the cores than it needs; else null. */
-export function describeBusyMachine({ manifest, figures }: Judgement): string | null {
-  if (manifest.busyShare === undefined) return null;
-
-  return (
-    "This is weak evidence, because the machine was busy: the run waited for a core for " +
-    `${Math.round(100 * manifest.busyShare)} % of its time, and its clients got only ` +
-    `${counted(figures.ok + figures.failed, "response")}.`
-  );
+  const leftOut = describeLeftOut(judgement);
+  return `valid under ${MODEL}${lacks}${leftOut === null ? "" : `. ${leftOut}`}`;
 }
 
 /** A sentence about all that the verdict does not cover; null if it covers everything. */
