@@ -36,12 +36,13 @@ import {
   pauseProgram,
 } from "../nemeses/program.ts";
 import { Recorder } from "../recording/recorder.ts";
+import { extremes } from "../workloads/extremes.ts";
 import { WORKLOADS } from "../workloads/index.ts";
 import type { Workload, WorkloadContext } from "../workloads/workload-context.ts";
 import { runPhases, SERVING_WITHIN_MS } from "./phases.ts";
 import { ProgramLoad, settingsFor } from "./program.ts";
 import { NeverServed, RunFailure } from "./run-failure.ts";
-import { mostFaultsIn, quietMsOf, type RunPlan } from "./tiers.ts";
+import { isWide, mostFaultsIn, quietMsOf, type RunPlan } from "./tiers.ts";
 
 /**
  * Minimum number of operations per second that all workloads request together; more than the
@@ -139,6 +140,7 @@ export async function run(options: RunOptions): Promise<RunResult> {
     ({ name, lacks }) =>
       plan.workloads.includes(name) && isPossible(name, lacks?.(system.kind) ?? null),
   );
+  if (isWide(plan)) asked.push(extremes);
   const settings: Settings = Object.assign(
     {},
     plan.settings,
@@ -146,7 +148,9 @@ export async function run(options: RunOptions): Promise<RunResult> {
     ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
 
-  const drawn = Object.entries(plan.settings).map(([key, value]) => `${key}=${value}`);
+  const drawn = Object.entries(plan.settings).map(([key, value]) =>
+    value.includes(",") ? `${key} (${value.split(",").length} values)` : `${key}=${value}`,
+  );
   if (drawn.length > 0) say(`the seed chooses these settings: ${drawn.join(", ")}`);
 
   const flush = (): void => {

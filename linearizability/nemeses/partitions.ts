@@ -285,6 +285,10 @@ const SURVIVABLE_MS = 1800;
 /** Long enough for a client to send several more requests. */
 const LAG_MS = 150;
 
+/** Long enough for a follower to find its leader again, and to forward further requests. */
+const BREAK_EVERY_MS = 250;
+const BREAKS = 3;
+
 /**
  * The first silence is short, so what the follower has forwarded reaches the leader late, when its
  * clients may have moved or expired. In the second one, a follower loses its leader while it has
@@ -292,7 +296,8 @@ const LAG_MS = 150;
  */
 export const silentFollowers: Nemesis = {
   name: "silent-followers",
-  about: "a follower is silently cut off but keeps its leader, one lags, and one loses its leader",
+  about:
+    "a follower is silently cut off but keeps its leader, one lags and has its link broken, and one loses its leader",
   kind: "network",
   injectFault: async (context, holdMs) => {
     for (const forMs of [Math.min(SURVIVABLE_MS, holdMs), holdMs]) {
@@ -308,7 +313,8 @@ export const silentFollowers: Nemesis = {
 
 /**
  * Delays the packets between a follower and its leader. Many requests are then under way, and a
- * client moves to another server faster than its last write reaches the leader.
+ * client moves to another server faster than its last write reaches the leader. Then the link
+ * breaks a few times, while the other servers keep the leader in office.
  */
 async function letFollowerLag(context: NemesisContext, forMs: number): Promise<void> {
   const { id } = await context.follower();
@@ -317,15 +323,25 @@ async function letFollowerLag(context: NemesisContext, forMs: number): Promise<v
   );
   let heals: Heal[] = [];
 
-  await context.fault([id], `server ${id} is ${LAG_MS} ms away from its leader`, {
+  const heal = (): void => {
+    for (const healWire of heals.splice(0)) healWire();
+  };
+
+  const detail = `server ${id} is ${LAG_MS} ms away from its leader, and then their link breaks`;
+  await context.fault([id], detail, {
     inject: () => {
       const wires = links.flatMap(({ forth, back }) => [forth, back]);
       heals = wires.map((wire) => wire.disturb({ delayMs: LAG_MS }));
     },
-    during: () => context.hold(forMs),
-    heal: () => {
-      for (const heal of heals) heal();
+    during: async () => {
+      await context.hold(Math.max(0, forMs - BREAK_EVERY_MS * (BREAKS - 1)));
+      for (let count = 0; count < BREAKS; count++) {
+        for (const link of links) link.reset();
+        heal();
+        await context.hold(BREAK_EVERY_MS);
+      }
     },
+    heal,
   });
 }
 

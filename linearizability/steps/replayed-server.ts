@@ -1,5 +1,6 @@
 /** Production's `Server`, which gets its inputs and its readings from a recording. */
 import type { Effects } from "../../src/common/io/inputs-and-effects.ts";
+import { setThresholds } from "../../src/common/threshold.ts";
 import { diskDirs } from "../../src/host/disk/disk.ts";
 import { cryptography, environment } from "../../src/host/environment.ts";
 import { hostFacts } from "../../src/host/host-facts.ts";
@@ -44,6 +45,8 @@ export class ReplayedServer {
     const [startedMs = 0] = (header.readings[MONOTONIC_CLOCK] ?? []) as number[];
     this.#latest.set(WALL_CLOCK, header.clockZero.wallMs + startedMs);
 
+    // Thresholds are global, and all servers of a run have the same ones.
+    setThresholds(config.thresholds);
     this.#readings = header.readings;
     this.server = new Server(readingThrough(options, this.#read));
   }

@@ -28,7 +28,10 @@ export const vanishing: Workload = {
 
       // Lives overlap, so that a server that does not answer holds up no later client.
       while (context.running) {
-        if (context.quietServers === null) lives.push(liveAndVanish(context, random, address));
+        if (context.quietServers === null) {
+          const life = { timeoutMs: random.pick(TIMEOUTS_MS), maxLifeMs: MAX_LIFE_MS };
+          lives.push(liveAndVanish(context, random, address, life));
+        }
         await context.sleep(random.int(...INTERVAL_MS) / context.load);
       }
       await Promise.all(lives);
@@ -37,21 +40,22 @@ export const vanishing: Workload = {
   },
 };
 
-async function liveAndVanish(
+export async function liveAndVanish(
   context: WorkloadContext,
   random: Random,
   addresses: string,
+  { timeoutMs, maxLifeMs }: { readonly timeoutMs: number; readonly maxLifeMs: number },
 ): Promise<void> {
-  const timeoutMs = random.pick(TIMEOUTS_MS);
   const client = context.open(random, { timeoutMs, addresses });
   const { zk, proc } = client;
 
   // The client may die at any moment: without a session, or with its create under way.
-  const work = attempt(async () => {
+  // Nobody waits for these calls, which would then fail only after a whole timeout.
+  void attempt(async () => {
     await zk.connected();
     await zk.create(`${ROOT}/c${proc}`, null, { ephemeral: true });
   });
-  await context.sleep(MAX_LIFE_MS * random.next() ** 2);
+  await context.sleep(maxLifeMs * random.next() ** 2);
   if (!client.alive) return context.close(client);
 
   const closeSockets = client.vanish();
@@ -60,5 +64,4 @@ async function liveAndVanish(
   // The sockets of a killed process are closed. Those of a machine without power just fall silent.
   if (random.chance(0.5)) await context.sleep(2 * timeoutMs);
   closeSockets();
-  await work;
 }

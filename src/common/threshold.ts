@@ -2,8 +2,8 @@
  * Sizes at which the server switches to its code for large inputs.
  *
  * The value of a threshold decides which code does the work and when, but every answer stays right.
- * Production always uses the default. Only the simulator and the model tests lower thresholds, so
- * that their small runs also reach the code for large inputs (like FoundationDB's knobs).
+ * Production always uses the default. Only the simulator, the model tests and fault runs lower them,
+ * so that their small runs also reach the code for large inputs (like FoundationDB's knobs).
  */
 
 export interface Threshold {
@@ -27,4 +27,12 @@ export function threshold(
   const declared = { value: defaultValue, defaultValue, loweredValue };
   THRESHOLDS.set(name, declared);
   return declared;
+}
+
+/** Sets the thresholds in a list such as `log chunk:40000,few logs:6`, and resets all others. */
+export function setThresholds(list: string | null): void {
+  const values = new Map(list?.split(",").map((entry) => entry.split(":") as [string, string]));
+  for (const [name, declared] of THRESHOLDS) {
+    declared.value = Number(values.get(name)) || declared.defaultValue;
+  }
 }

@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { messageOf, stackOf } from "../../common/errors.ts";
 import type { Logger } from "../../common/io/environment.ts";
 import type { Effect } from "../../common/io/inputs-and-effects.ts";
+import { setThresholds } from "../../common/threshold.ts";
 import type { ServerActions } from "../../server/admin/view.ts";
 import { Server, type ServerOptions } from "../../server/server.ts";
 import {
@@ -28,6 +29,7 @@ import { type Read, readingThrough } from "./sources.ts";
 
 /** Creates a server that writes a new file in `directory`. If that fails, it runs without. */
 export function recordedServer(options: ServerOptions, directory: string, logger: Logger): Server {
+  setThresholds(options.config.thresholds);
   return new Recorder(options, new RecordingFile(directory, logger)).server;
 }
 

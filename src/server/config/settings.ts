@@ -137,6 +137,8 @@ export interface Settings
   readonly traceFile: string | null;
   /** The directory in which the server records all its inputs, for tests; null: no recording. */
   readonly recordingDir: string | null;
+  /** The internal sizes that a fault run lowers; ignored unless the server records its inputs. */
+  readonly thresholds: string | null;
 }
 
 /** The settings while they are being read. */

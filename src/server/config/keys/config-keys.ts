@@ -92,6 +92,7 @@ export const DEFAULTS: Settings = {
   ...AUDIT_DEFAULTS,
   traceFile: null,
   recordingDir: null,
+  thresholds: null,
 };
 
 /** The rule for each key with a fixed name, unlike `server.N` or `authProvider.*`. */
@@ -174,6 +175,7 @@ export const KEYS = {
   ...AUDIT_KEYS,
   "zoetrope.traceFile": fileKey("traceFile", text("a file")),
   "zoetrope.recordingDir": fileKey("recordingDir", text("a directory")),
+  "zoetrope.thresholds": fileKey("thresholds", text("a comma separated list of name:value")),
 } satisfies Record<string, KeyRule>;
 
 /** All keys with a fixed name. */
