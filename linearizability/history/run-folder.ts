@@ -111,9 +111,9 @@ export function startOf(run: string): number | null {
   }
 }
 
-/** The runs in a folder that were made by the latest command. One command can make several. */
-export function newestRuns(folder: string): string[] {
-  const runs = runsUnder(folder);
+/** The runs in these folders that were made by the latest command, which can make several. */
+export function newestRuns(...folders: readonly string[]): string[] {
+  const runs = oldestFirst(folders.flatMap(runsUnder));
   const batchOf = (path: string): string => {
     try {
       return openRun(path).manifest.batch ?? path;

@@ -17,11 +17,7 @@ import {
 import { resultOfProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { locateInCode } from "../checker/verdict/print.ts";
-import {
-  describeLeftOut,
-  describeServers,
-  guaranteesOf,
-} from "../checker/verdict/results.ts";
+import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, effectOnClients, hex } from "./explain.ts";

@@ -39,7 +39,7 @@ const Subject = S.Struct({
   /** A watch event that is wrong. */
   event: S.NullOr(S.Struct({ session: S.String, path: S.String, zxid: S.Number })),
 
-  /** Whether an event is missing. The marked request then only shows that it is overdue. */
+  /** Whether the event of the txn `zxid` is missing. The marked request shows that it is overdue. */
   lacksEvent: S.Boolean,
 
   /** A txn that is none of those requests, or is itself wrong; -1 if there is none. */
@@ -127,7 +127,8 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
   const { rule, property, step = null } = violation;
   const isAboutTxn = RULES_OF_TXNS.includes(rule) || ABOUT_AN_EXPIRY.includes(property);
   const isTxnWrong = violation.zxid > 0 && (isAboutTxn || (ops.length === 0 && !event));
-  const zxid = step?.zxid ?? (hasWrite && !isTxnWrong ? -1 : violation.zxid);
+  const lacksEvent = violation.anomaly === "lost event";
+  const zxid = step?.zxid ?? (hasWrite && !isTxnWrong && !lacksEvent ? -1 : violation.zxid);
   const expired = ABOUT_AN_EXPIRY.includes(property) ? requests[0]?.session : undefined;
   const ofConnection = connections.find(({ line }) => line === violation.line)?.session;
 
@@ -136,7 +137,7 @@ function subjectOf({ history }: Judgement, violation: Violation): Subject {
     summary: violation.summary,
     requests,
     event: event ? { session: event.session, path: event.path, zxid: event.zxid } : null,
-    lacksEvent: violation.property === "W4 no lost event",
+    lacksEvent,
     zxid,
     isTxnWrong,
     step,

@@ -161,7 +161,7 @@ export const DECIDERS: Partial<
   admit: OWNERSHIP,
   reportExpired: [
     [`${SESSIONS}/authority.ts`, "#move"],
-    [`${SESSIONS}/gate.ts`, "revalidated", "#localSessionExpired"],
+    [`${SESSIONS}/gate.ts`, "revalidated", "#refuse", "#localSessionExpired"],
   ],
 
   TreeFollowsModel: TREE,

@@ -43,6 +43,8 @@ type Step = Pick<Told, "process" | "step">;
 /** The report's charts show the servers for so long after a wrong step. */
 const AFTER_WRONG_STEP_MS = 10_000;
 
+const PREPARE_FILE = "src/server/requests/write/prepare-change.ts";
+
 const say = (...lines: readonly string[]) => void process.stdout.write(`${lines.join("\n")}\n`);
 const warn = (line: string) => void process.stderr.write(`${line}\n`);
 
@@ -52,7 +54,7 @@ export async function replayRuns(given: readonly string[], options: Options): Pr
     throw new UsageError("--step needs --inspect.");
   }
 
-  const runs = given.length > 0 ? given : newestRuns("runs");
+  const runs = given.length > 0 ? given : newestRuns("runs", "runs/demo");
   if (runs.length === 0) throw new UsageError("There is no run under runs. Try npm run faults.");
 
   let exitCode = 0;
@@ -90,13 +92,13 @@ async function replayRun(path: string, options: Options): Promise<number> {
   });
 
   const told = results.flatMap((result) => result.told ?? []).sort((a, b) => a.atMs - b.atMs);
-  const culprit = subject && markedStep(subject, told);
+  const culprit = markedStep(told);
   const divergences = results.flatMap(({ divergence }) => divergence ?? []);
   const first = least(divergences, ({ recorded }) => recorded.atMs);
 
   if (options.forReport) {
     traces.writeTo(join(report, TRACES_FOLDER));
-    say(JSON.stringify(first === undefined ? await linksOf(subject!, told, report) : []));
+    say(JSON.stringify(first === undefined ? await linksOf(told, report) : []));
     return 0;
   }
 
@@ -175,7 +177,7 @@ function printStory(subject: Subject, told: readonly Told[], options: StoryOptio
     return;
   }
 
-  const marked = markedStep(subject, told);
+  const marked = markedStep(told);
   say(
     "Steps are named SERVER.PROCESS.NUMBER. The last step of a turn sends the effects of all.",
     "A step can handle several requests, so an input or a transition may belong to another one.",
@@ -193,15 +195,20 @@ function describeMark({ step, isTxnWrong }: Subject, marked: Told | undefined): 
   }
 
   const name = `Step ${nameOfStep(marked)} (✗)`;
-  const stack = marked.culprit?.map((line) => `  ${line}`);
-  if (stack === undefined) return [`${name} applied the change whose event is missing.`];
+  if (marked.appliesChange) return [`${name} applied the change whose event is missing.`];
+
+  const stack = marked.culprit!.map((line) => `  ${line}`);
 
   if (step !== null) {
     const { guard, rule } = step;
     const broken = guard ? `a guard of ${guard.action} (${guard.place})` : `the rule ${rule}`;
     return [`${name} breaks ${broken}.`, ...stack, ...describeDeciders(guard?.action ?? rule)];
   }
-  if (isTxnWrong) return [`${name} made the transaction that the checker rejects.`, ...stack];
+  if (isTxnWrong) {
+    const functions = marked.preparedBy?.join(", ");
+    const preparation = functions ? [`It was prepared by ${functions} in ${PREPARE_FILE}.`] : [];
+    return [`${name} made the transaction that the checker rejects.`, ...stack, ...preparation];
+  }
 
   return [
     `${name} produced what the checker rejects.`,

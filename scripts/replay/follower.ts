@@ -10,8 +10,10 @@ import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import type { Txn } from "../../src/common/protocol/txn.ts";
 import type { RecordedInput, RecordedTurn } from "../../src/host/recording/format.ts";
 import { LeaderBroadcast } from "../../src/server/replication/leader/leader-broadcast.ts";
+import { ClientService } from "../../src/server/requests/client-service.ts";
 import type { ClientConnection } from "../../src/server/requests/connection/client-connection.ts";
 import { Requests } from "../../src/server/requests/requests.ts";
+import { PrepareChange } from "../../src/server/requests/write/prepare-change.ts";
 import { causeOf, type RunStep } from "./replay.ts";
 
 /**
@@ -35,6 +37,12 @@ export interface Told {
    * stack; an event; a crash.
    */
   culprit?: readonly string[];
+
+  /** If it has made a wrong txn: the functions that have checked and prepared its changes. */
+  preparedBy?: readonly string[];
+
+  /** Set if it applies the change whose watch event is missing. */
+  appliesChange?: true;
 }
 
 /** The fields of decoded messages by which they are recognized (changes/streams.ts). */
@@ -75,6 +83,32 @@ const { propose } = LeaderBroadcast.prototype;
 LeaderBroadcast.prototype.propose = function (...args) {
   onProposal?.(args[0].zxid);
   return propose.apply(this, args);
+};
+
+/** The methods of `PrepareChange` that were called for the latest request. */
+const preparers = new Set<string>();
+
+for (const name of Object.getOwnPropertyNames(PrepareChange.prototype)) {
+  const method: unknown = Object.getOwnPropertyDescriptor(PrepareChange.prototype, name)!.value;
+  if (name === "constructor" || typeof method !== "function") continue;
+
+  Reflect.set(PrepareChange.prototype, name, function (this: PrepareChange, ...args: unknown[]) {
+    if (name === "begin") {
+      preparers.clear();
+    } else {
+      preparers.add(`PrepareChange.${name}`);
+    }
+    return method.apply(this, args);
+  });
+}
+
+/** Is told of each txn at the moment when a server applies it. */
+let onApplied: ((zxid: Zxid) => void) | null = null;
+
+const { committed } = ClientService.prototype;
+ClientService.prototype.committed = function (...args) {
+  onApplied?.(args[0].zxid);
+  committed.apply(this, args);
 };
 
 export class Follower {
@@ -146,7 +180,10 @@ export class Follower {
 
     const leadsToWrongStep = stepsToGo >= 0 && stepsToGo < MAX_STEPS_BEFORE;
     const isRelevant = steps.some(({ topics }) => topics.size > 0);
-    if (!isRelevant && !wasWaiting && !leadsToWrongStep) return null;
+
+    // No input shows in which turn a txn is applied.
+    const mayApply = this.#subject.lacksEvent && !this.told.some((it) => it.appliesChange);
+    if (!isRelevant && !wasWaiting && !leadsToWrongStep && !mayApply) return null;
 
     return (at, run) => {
       const step = steps[at]!;
@@ -160,7 +197,7 @@ export class Follower {
   };
 
   #run(step: Told, run: () => void): void {
-    const { requests, isTxnWrong, zxid } = this.#subject;
+    const { requests, isTxnWrong, lacksEvent, zxid, session } = this.#subject;
     const marked = requests.find(({ isMarked }) => isMarked);
 
     onReply = ({ sessionId, socket }, xid) => {
@@ -174,12 +211,21 @@ export class Follower {
       if (!isTxnWrong || proposed !== zxid) return;
       step.topics.add(this.#txns.get(zxid)!);
       step.culprit = serverFramesOf(captureStack());
+
+      // What is wrong with an expiry is its time, which a chart decides.
+      if (session === null) step.preparedBy = [...preparers];
+    };
+    onApplied = (applied) => {
+      if (!lacksEvent || applied !== zxid) return;
+      step.topics.add(this.#txns.get(zxid)!);
+      step.appliesChange = true;
     };
     try {
       collectTransitions(step.taken, run);
     } finally {
       onReply = null;
       onProposal = null;
+      onApplied = null;
     }
 
     const changesPhase = step.taken.some((it) => "key" in it);

@@ -12,7 +12,7 @@ const command = commandLine(
 
   Exit code: 0 all effects are the recorded ones, 1 they differ, 2 the run cannot be replayed.`,
 )
-  .argument("[runs...]", "folders of runs; default: those of the latest npm run faults")
+  .argument("[runs...]", "folders of runs; default: the latest of npm run faults or demo:violation")
   .option("--violation <n>", "follow the nth violation of the report", integer(1), 1)
   .option(
     "--transitions",

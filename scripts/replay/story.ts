@@ -34,21 +34,11 @@ function transitionsOf({ taken }: Told) {
 }
 
 /** The step to look at first; undefined if the violation has none. `told` is in order of time. */
-export function markedStep(subject: Subject, told: readonly Told[]): Told | undefined {
-  const { lacksEvent } = subject;
+export function markedStep(told: readonly Told[]): Told | undefined {
   const response = told.find(({ culprit }) => culprit !== undefined);
-  if (!lacksEvent || response === undefined) return response;
 
-  // The event was due when the server of that response applied the change.
-  const applied = told.findLast(
-    ({ process, step, topics, taken }) =>
-      process === response.process &&
-      step <= response.step &&
-      [...topics].some(
-        (topic) => topic === "other" || (typeof topic === "object" && !topic.isMarked),
-      ) &&
-      taken.some((it) => "event" in it && it.event === "TXN_APPLIED"),
-  );
+  // A missing event was due when the server of that response applied the change.
+  const applied = told.find((it) => it.appliesChange && it.process === response?.process);
   return applied ?? response;
 }
 
@@ -56,7 +46,7 @@ export interface StoryOptions {
   /** The start of the run, in ms since 1970. */
   readonly originMs: number;
 
-  /** Whether all steps show their transitions. The marked one always does. */
+  /** Whether all steps show their transitions. The marked one does, unless it prepared a txn. */
   readonly hasTransitions: boolean;
 }
 
@@ -66,12 +56,13 @@ export function storyOf(
   told: readonly Told[],
   { originMs, hasTransitions }: StoryOptions,
 ): string[] {
-  const marked = markedStep(subject, told);
+  const marked = markedStep(told);
 
   const tell = (step: Told): string[] => {
     const seconds = ((step.atMs - originMs) / 1000).toFixed(4);
     const inputs = step.input.map((deed) => describeDeed(deed, MAX_LINE_LENGTH));
-    const shown = hasTransitions || step === marked ? transitionsOf(step) : [];
+    const mayBeGuilty = step === marked && !step.preparedBy?.length;
+    const shown = hasTransitions || mayBeGuilty ? transitionsOf(step) : [];
     const transitions = shown.map(({ chart, transition, count }) => {
       const times = count > 1 ? ` (${count} times)` : "";
       return `chart ${describeTransition(chart, transition)}${times}  ${placeOf(transition)}`;
@@ -117,18 +108,14 @@ export function storyOf(
 }
 
 /** Writes the viewer of charts into a report's folder, and links to the transitions in it. */
-export async function linksOf(
-  subject: Subject,
-  told: readonly Told[],
-  report: string,
-): Promise<TransitionLink[]> {
+export async function linksOf(told: readonly Told[], report: string): Promise<TransitionLink[]> {
   const { viewerFiles, writeFiles } = await import("../diagrams/files.ts");
   const chartData = { ...allChartData(), files: {} };
   writeFiles(join(report, VIEWER), await viewerFiles(chartData));
   cpSync(inCheckout("docs/charts"), join(report, VIEWER), { recursive: true, force: false });
 
   const isMarked = (topic: Topic) => topic === "other" || isMarkedRequest(topic);
-  const marked = markedStep(subject, told);
+  const marked = markedStep(told);
   const links = told
     .filter((step) => step === marked || [...step.topics].some(isMarked))
     .flatMap((step) =>
