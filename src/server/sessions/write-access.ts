@@ -32,7 +32,7 @@ export class WriteFence<C extends SessionConnection> {
   private readonly newestSockets = new Map<SessionId, number>();
   private pruneAtSize = MIN_ENTRIES_BETWEEN_PRUNES.value;
 
-  constructor(clients: Clients<C>, onTreeReplaced: (zxid: Zxid) => void) {
+  constructor(clients: Clients<C>, onTreeReplaced: (zxid: Zxid) => void = () => {}) {
     this.#clients = clients;
     this.#onTreeReplaced = onTreeReplaced;
   }
