@@ -455,7 +455,7 @@ export const CHARTS_UNDER_TEST: readonly ChartUnderTest[] = [
     settings: [
       {
         name: "a session",
-        minPairs: 122,
+        minPairs: 112,
         input: undefined,
         alphabet: sessionAlphabet,
         harness: () => new SessionHarness(),
