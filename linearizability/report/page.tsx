@@ -17,12 +17,7 @@ import {
 import { resultOfProgram } from "../checker/run/experience.ts";
 import { faultPeriodsOf } from "../checker/run/fault-free-periods.ts";
 import { locateInCode } from "../checker/verdict/print.ts";
-import {
-  describeBusyMachine,
-  describeLeftOut,
-  describeServers,
-  guaranteesOf,
-} from "../checker/verdict/results.ts";
+import { describeLeftOut, describeServers, guaranteesOf } from "../checker/verdict/results.ts";
 import { OPS, Outcome } from "../history/operations.ts";
 import { Charts } from "./charts.tsx";
 import { type Explanation, effectOnClients, hex } from "./explain.ts";
@@ -178,7 +173,7 @@ function head(judgement: Judgement, explanation: Explanation | null, chartsOf: C
   return (
     <Head verdict={verdict} title={`Valid under ${MODEL}`} lead={lead}>
       {program && <p>{program.text}</p>}
-      {[describeBusyMachine(judgement), leftOut].map((text) => text !== null && <p>{text}</p>)}
+      {leftOut !== null && <p>{leftOut}</p>}
     </Head>
   );
 }
