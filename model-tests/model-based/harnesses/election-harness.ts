@@ -4,10 +4,7 @@
  * connections between the servers' election ports.
  */
 import type { AnyMachineSnapshot, EventObject } from "xstate";
-import {
-  type ElectionContext,
-  type ElectionEvent,
-} from "../../../spec/election/counting.ts";
+import type { ElectionContext, ElectionEvent } from "../../../spec/election/counting.ts";
 import {
   type Epoch,
   NO_ZXID,
