@@ -8,17 +8,14 @@ import { argsOf } from "../../harness/processes/shell.ts";
 import type { System } from "../../harness/processes/system.ts";
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
 import { formatAddress } from "../../src/client/io.ts";
-import { THRESHOLDS } from "../../src/common/threshold.ts";
 import { quoted } from "../../src/common/untrusted-text.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { loseAnswers } from "../nemeses/program.ts";
+import { drawThresholds } from "../steps/drawn-thresholds.ts";
 import type { ProgramPlan } from "./program.ts";
-
-// The server's modules declare their thresholds when they are loaded.
-import "../../src/server/server.ts";
 
 /** Everything that decides one run. */
 export interface RunPlan {
@@ -115,9 +112,6 @@ const SMOKE = {
 /** The shares of the runs that have read-only mode, and local sessions. */
 const READ_ONLY_SHARE = 1 / 2;
 const LOCAL_SESSIONS_SHARE = 1 / 3;
-
-/** The share of the thresholds that a run lowers. */
-const LOWERED_SHARE = 2 / 3;
 
 const STANDARD_NEMESES = ["kill-leader", "pause-leader", "partition-halves", "slow-disk-leader"];
 
@@ -251,20 +245,6 @@ function drawSettings(asked: Asked): Settings {
       localSessionsUpgradingEnabled: "true",
     }),
   };
-}
-
-/**
- * A fault run is far larger than a simulated one, and far smaller than production. So a lowered
- * threshold is the geometric mean of their two values.
- */
-function drawThresholds(random: Random): string {
-  const names = [...THRESHOLDS.keys()].sort().filter(() => random.chance(LOWERED_SHARE));
-  const entries = names.map((name) => {
-    const { defaultValue, loweredValue } = THRESHOLDS.get(name)!;
-    const mean = Math.sqrt(defaultValue * loweredValue);
-    return `${name}:${Number.isInteger(loweredValue) ? Math.round(mean) : mean}`;
-  });
-  return entries.join(",");
 }
 
 /** Number of faults, each followed by a pause, that fit into a run. */

@@ -297,7 +297,8 @@ const BREAKS = 3;
 export const silentFollowers: Nemesis = {
   name: "silent-followers",
   about:
-    "a follower is silently cut off but keeps its leader, one lags and has its link broken, and one loses its leader",
+    "a follower is silently cut off but keeps its leader, one lags and has its link " +
+    "broken, and one loses its leader",
   kind: "network",
   injectFault: async (context, holdMs) => {
     for (const forMs of [Math.min(SURVIVABLE_MS, holdMs), holdMs]) {

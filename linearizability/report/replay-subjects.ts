@@ -39,7 +39,7 @@ const Subject = S.Struct({
   /** A watch event that is wrong. */
   event: S.NullOr(S.Struct({ session: S.String, path: S.String, zxid: S.Number })),
 
-  /** Whether the event of the txn `zxid` is missing. The marked request shows that it is overdue. */
+  /** Whether the event of the txn `zxid` is missing. The marked request proves it overdue. */
   lacksEvent: S.Boolean,
 
   /** A txn that is none of those requests, or is itself wrong; -1 if there is none. */

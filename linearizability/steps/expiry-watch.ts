@@ -115,7 +115,8 @@ export class ExpiryWatch {
       const { server } = answers.find(({ arrivedMs }) => arrivedMs >= heardMs)!;
       return (
         `s${leader.config.serverId} expires session ${formatSessionId(id)}, whose timeout is ` +
-        `${timeoutMs} ms, only ${Math.floor(nowMs - heardMs)} ms after s${server} got such a request`
+        `${timeoutMs} ms, only ${Math.floor(nowMs - heardMs)} ms after s${server} got such a ` +
+        "request"
       );
     });
   }

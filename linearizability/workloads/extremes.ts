@@ -4,7 +4,7 @@
  * values up to jute.maxbuffer that are read again and again.
  */
 import { TICK_MS } from "../../harness/processes/zoo-cfg.ts";
-import { DEFAULTS } from "../../src/server/config/keys/config-keys.ts";
+import { DEFAULT_MAX_REQUEST_BYTES } from "../../src/client/batches.ts";
 import type { Random } from "../../src/testing/random.ts";
 import { liveAndVanish } from "./vanishing.ts";
 import { attempt, prepare, type Workload, type WorkloadContext } from "./workload-context.ts";
@@ -57,7 +57,7 @@ async function runValues(context: WorkloadContext): Promise<void> {
 
   for (let round = 0; context.running; round++) {
     const share = shares[round % shares.length]!;
-    const bytes = Math.floor(share * DEFAULTS.juteMaxBuffer) - OTHER_BYTES - random.below(1000);
+    const bytes = Math.floor(share * DEFAULT_MAX_REQUEST_BYTES) - OTHER_BYTES - random.below(1000);
 
     // Every snapshot of a run is recorded, so the largest values do not stay.
     const forMs = share === 1 ? 0 : READ_FOR_MS;

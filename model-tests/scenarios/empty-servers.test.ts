@@ -252,7 +252,8 @@ test.for(SEEDS)(
     }
     await expectNobodyToServe(ensemble);
 
-    const who = `Empty: server ${emptied[0]!.id}. Restored or formerly standalone: server ${restored.id}.`;
+    const empty = `Empty: server ${emptied[0]!.id}.`;
+    const who = `${empty} Restored or formerly standalone: server ${restored.id}.`;
     for (const server of ensemble.servers) expect(troublesOf(server)).toContain(who);
     for (const server of [restored, ...emptied]) {
       expect(troublesOf(server)).toContain(`run force-new-ensemble on server ${behind.id},`);

@@ -1,6 +1,6 @@
 /**
- * The settings of a simulated run. They come from the server's own table of keys, so a new number or
- * flag is varied without a line here. A key that cannot be varied needs a reason in `NOT_VARIED`.
+ * The settings of a simulated run. They come from the server's own table of keys, so a new number
+ * or flag is varied without a line here. A key that is not varied needs a reason in `NOT_VARIED`.
  */
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
 import { ADMIN_KEYS, AUDIT_KEYS } from "../../src/server/config/keys/admin-keys.ts";
@@ -55,7 +55,7 @@ const MAX_FACTOR = 16;
 /** A setting that is off by default, or follows from others, gets a value of about this size. */
 const USUAL_NUMBER = 64;
 
-/** Most runs have short ticks. With the default of 2 s, syncLimit would pass before any suspicion. */
+/** Most runs have short ticks. With the default of 2 s, syncLimit would pass first. */
 const MIN_SUSPECT_AFTER_MS = 500;
 
 export const keyOf = (line: string): string => line.slice(0, line.indexOf("="));

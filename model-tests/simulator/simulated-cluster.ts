@@ -385,7 +385,7 @@ export class SimulatedCluster implements Testbed {
     time.clock.after(POLL_MS, () => this.#watchQuiet());
   }
 
-  /** The real host gives up spare memory every few seconds. A run is short, so it does so sooner. */
+  /** The real host gives up spare memory every few seconds. A short run does so sooner. */
   #keepTrimming(random: Random): void {
     slabPool.trim();
     this.time.clock.after(random.pick(TRIM_AFTER_MS), () => this.#keepTrimming(random));

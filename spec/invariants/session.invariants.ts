@@ -1,7 +1,7 @@
 /**
- * The guarantees about sessions (docs/guarantees.md). The searches, the simulator and the step check
- * all call these statements. Each collects the facts in its own way, and none takes a number from
- * production's code. Times are in ms, on one clock.
+ * The guarantees about sessions (docs/guarantees.md). The searches, the simulator and the step
+ * check all call these statements. Each collects the facts in its own way, and none takes a number
+ * from production's code. Times are in ms, on one clock.
  */
 
 /** The sentence of each guarantee, by the name of its statement in `SESSION_HOLDS`. */

@@ -2,8 +2,8 @@
  * Sizes at which the server switches to its code for large inputs.
  *
  * The value of a threshold decides which code does the work and when, but every answer stays right.
- * Production always uses the default. Only the simulator, the model tests and fault runs lower them,
- * so that their small runs also reach the code for large inputs (like FoundationDB's knobs).
+ * Production always uses the default. Only the simulator, the model tests and fault runs lower
+ * them, so that their small runs also reach the code for large inputs (like FoundationDB's knobs).
  */
 
 export interface Threshold {

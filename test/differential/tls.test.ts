@@ -1,6 +1,6 @@
 /**
- * Stores as keytool and openssl write them: Apache ZooKeeper 3.10 and we admit the same clients with
- * each.
+ * Stores as keytool and openssl write them: Apache ZooKeeper 3.10 and we admit the same clients
+ * with each.
  */
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";

@@ -37,14 +37,10 @@ export class ModelConnection implements SessionConnection {
   /** Whether the kernel may still be sending output that was meant for the owner of a lock. */
   wasAnsweredAsOwner = false;
 
-  /** Whether the session's createSession was committed when the client asked for it. */
-  readonly isForGlobalSession: boolean;
-
-  constructor(socket: number, timeoutMs: number, nowMs: number, isForGlobalSession: boolean) {
+  constructor(socket: number, timeoutMs: number, nowMs: number) {
     this.socket = socket;
     this.timeoutMs = timeoutMs;
     this.lastActiveMs = nowMs;
-    this.isForGlobalSession = isForGlobalSession;
   }
 
   get awaitsSession(): boolean {

@@ -136,6 +136,8 @@ export class ModelLeader implements Proposer {
     }
 
     if (op === OpCode.createSession) {
+      if (tracker.closed.has(SESSION)) return { type: OpCode.error, err: ErrorCode.SESSIONEXPIRED };
+
       const timeOut = request.body.readInt32BE();
       tracker.add("CREATE_PROPOSED", { sessionId: SESSION, timeoutMs: timeOut }, owner, nowMs);
       if (this.hasQuorum) ghost.leaderHears(nowMs);

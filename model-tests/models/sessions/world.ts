@@ -68,9 +68,8 @@ export class World {
   }
 
   connect(timeoutMs: number): ModelConnection {
-    const isGlobal = this.log.some(({ type }) => type === OpCode.createSession);
     const socket = this.connections.length + 1;
-    const connection = new ModelConnection(socket, timeoutMs, this.nowMs, isGlobal);
+    const connection = new ModelConnection(socket, timeoutMs, this.nowMs);
     this.connections.push(connection);
     return connection;
   }

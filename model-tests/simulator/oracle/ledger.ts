@@ -218,7 +218,8 @@ export class Ledger {
         "ConnectedMeansAlive",
         session.givesUpInTime(session.ownerAnsweredMs),
         () =>
-          `${session} expires ${Math.floor(clock.nowMs - session.ownerAnsweredMs)} ms after an answer`,
+          `${session} expires ${Math.floor(clock.nowMs - session.ownerAnsweredMs)} ms after an ` +
+          "answer",
       );
 
       const grantedMs = session.grantedUntilMs - clock.nowMs;

@@ -40,8 +40,8 @@ export interface Modes {
 }
 
 /**
- * Logs and snapshots have the data of protected znodes and the hashes of passwords. A directory that
- * the server has not created may be open to all users, so each file keeps them out too.
+ * Logs and snapshots have the data of protected znodes and the hashes of passwords. A directory
+ * that the server has not created may be open to all users, so each file keeps them out too.
  */
 export const SERVER_MODES: Modes = { file: 0o640, directory: 0o750 };
 
