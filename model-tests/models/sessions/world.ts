@@ -3,7 +3,6 @@
  * steps.ts says what can happen next.
  */
 import type { Environment } from "../../../src/common/io/environment.ts";
-import { OpCode } from "../../../src/common/protocol/opcodes.ts";
 import { type Budget, FURTHER, IMMEDIATE, type SessionBounds } from "./bounds.ts";
 import { Ghost } from "./ghost.ts";
 import { ModelConnection } from "./model-connection.ts";
