@@ -58,6 +58,9 @@ const USUAL_NUMBER = 64;
 /** Most runs have short ticks. With the default of 2 s, syncLimit would pass first. */
 const MIN_SUSPECT_AFTER_MS = 500;
 
+/** No session can be served whose timeout is only a few round trips of the simulated network. */
+const MIN_TIMEOUT_MS = 200;
+
 export const keyOf = (line: string): string => line.slice(0, line.indexOf("="));
 
 const keysOfFeatures = Object.values(FEATURES).flatMap(([, ...lines]) => lines.map(keyOf));
@@ -74,7 +77,8 @@ export function drawSettings(share: number, random: Random): string[] {
   return DRAWN_KEYS.flatMap(([key, rule]) => {
     const value = String(drawValue(DEFAULTS[rule.field], random));
     const isAllowed = rule.apply({ ...DEFAULTS }, value, DEFAULTS) === "accepted";
-    return random.chance(share) && isAllowed ? [`${key}=${value}`] : [];
+    const isTooShort = key === "minSessionTimeout" && Number(value) < MIN_TIMEOUT_MS;
+    return random.chance(share) && isAllowed && !isTooShort ? [`${key}=${value}`] : [];
   });
 }
 
