@@ -31,6 +31,13 @@ test.for([
   }
 });
 
+test.for(["local", "renewed"] as const)("a %s session takes at most a full bucket", (kind) => {
+  const weights = { throttleWeighted: true, localSessionWeight: 50, renewSessionWeight: 50 };
+  const { throttle } = throttleWith({ ...weights, throttleTokens: 2 });
+
+  expect([throttle.admits(kind), throttle.admits(kind)]).toEqual([true, false]);
+});
+
 const BLUE = {
   throttleTokens: 10,
   throttleFillTimeMs: 100,

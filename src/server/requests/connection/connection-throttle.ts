@@ -70,7 +70,9 @@ export class ConnectionThrottle {
       if (this.#environment.random() < this.#dropProbability) return false;
     }
 
-    const neededTokens = throttleWeighted ? this.#settings[WEIGHTS[kind]] : 1;
+    // A session that weighs more than the whole bucket would never be admitted.
+    const weight = throttleWeighted ? this.#settings[WEIGHTS[kind]] : 1;
+    const neededTokens = Math.min(weight, this.#maxTokens);
     if (this.#tokens < neededTokens) return false;
 
     this.#tokens -= neededTokens;
