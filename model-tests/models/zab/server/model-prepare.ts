@@ -53,7 +53,7 @@ export function primaryOptions(member: MemberView, counters: ServerCounters): Pr
     tickTimeMs: 1,
     containers: { containerCheckIntervalMs: 1, containersPerMinute: 0, unusedContainerMs: 0 },
     replica: replica as unknown as PrimaryOptions["replica"],
-    service: {} as PrimaryOptions["service"],
+    service: { sessions: { hasLocalSessions: false } } as PrimaryOptions["service"],
     environment: { wallMs: () => 0, monotonicMs: () => 0 } as PrimaryOptions["environment"],
     slice: { isOver: () => false },
     writeBudgetBytes: Number.POSITIVE_INFINITY,
