@@ -39,7 +39,10 @@ test.for<[Voters, boolean]>([
   [["empty", "declaredNew", "absent"], true],
   [["member", "declaredNew", "absent"], false],
   [["ranAlone", "empty", "absent"], true],
-  [["restored", "empty", "absent"], true],
+  [["restored", "empty", "absent"], false],
+  [["restored", "empty", "member"], false],
+  [["restored", "empty", "empty"], true],
+  [["restored", "restored", "absent"], true],
 ])("before any txn, the voters %j may serve: %s", ([voters, may]) => {
   expect(mayServe(voters, { isUsed: false })).toBe(may);
 });

@@ -262,9 +262,9 @@ export class LeaseHarness extends RecordingHarness {
     return null;
   }
 
-  /** After half of the timeout, if the leader has not answered for 1.2 s (docs/sessions.md). */
+  /** After 0.65 T, if the leader has not answered for T/6 (docs/sessions.md). */
   #deadlineOf({ lease, timeoutMs }: ClientConnection): number {
-    return Math.max(lease.fromMs + timeoutMs / 2, this.#waitsSinceMs + 1200);
+    return Math.max(lease.fromMs + timeoutMs * 0.65, this.#waitsSinceMs + timeoutMs * (1 / 6));
   }
 
   /** Whatever the chart says, a client with a deadline needs a check that comes in time. */
