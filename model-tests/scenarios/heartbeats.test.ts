@@ -70,10 +70,11 @@ test.for([6000, 30_000])("idle owners with sessions of %i ms share their reports
   }
 
   // Each round of pings is one ping to each follower. Beats and half ticks make 3.5 in any case.
+  // Reports that are T/40 apart add about 7 or 2, and one for each client would add 30 or 6.
   const link = leader.server!.member.leaderRole!.follower(followers[1]!.server!.config.serverId)!;
   const before = link.pingsSent;
   await ensemble.run(10_000);
-  expect((link.pingsSent - before) / 10).toBeLessThan(ms === 6000 ? 7 : 5);
+  expect((link.pingsSent - before) / 10).toBeLessThan(ms === 6000 ? 10.5 : 5.5);
   expect(ensemble.complaints()).toEqual([]);
 });
 

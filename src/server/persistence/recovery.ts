@@ -781,16 +781,18 @@ export class Recovery {
     // The id in the data counts, because an operator may have copied the data without the file.
     const inFile = decidedId(epochs.identity);
     const id = this.#snapshot.ensembleId ?? inFile;
-    if (id === null || (id === inFile && !this.#isEpochOfApache)) return;
+
+    // A damaged currentEpoch does not show who has written it.
+    const hasApacheRun = this.#isEpochOfApache && damage === null;
+    if (id === null || (id === inFile && !hasApacheRun)) return;
 
     // Apache's servers do not pass the id on to a new disk, so a quorum may have forgotten it. It
     // becomes a proposal again, which is as recent as any that this server may have accepted.
-    const proposedIn = this.#isEpochOfApache ? acceptedEpoch : null;
+    const proposedIn = hasApacheRun ? acceptedEpoch : null;
     yield* until((done) => epochs.writeIdentity({ id, proposedIn }, done));
 
     // Otherwise the next start would take the id from the snapshot again.
-    const isSnapshotOutdated = this.#isEpochOfApache && this.#snapshot.ensembleId !== null;
-    if (isSnapshotOutdated && damage === null) yield* this.#renewSnapshot(null);
+    if (hasApacheRun && this.#snapshot.ensembleId !== null) yield* this.#renewSnapshot(null);
   }
 
   /** Adds to the lineage what earlier builds have recorded in other places. */
