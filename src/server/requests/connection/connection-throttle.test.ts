@@ -35,7 +35,8 @@ test.for(["local", "renewed"] as const)("a %s session takes at most a full bucke
   const weights = { throttleWeighted: true, localSessionWeight: 50, renewSessionWeight: 50 };
   const { throttle } = throttleWith({ ...weights, throttleTokens: 2 });
 
-  expect([throttle.admits(kind), throttle.admits(kind)]).toEqual([true, false]);
+  expect(throttle.admits(kind)).toBe(true);
+  expect(throttle.admits(kind)).toBe(false);
 });
 
 const BLUE = {
