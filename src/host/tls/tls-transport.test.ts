@@ -58,7 +58,7 @@ test.skipIf(!openssl)(
 );
 
 test.skipIf(!openssl)(
-  "a certificate for the name that DNS has for the client's address is accepted",
+  "a certificate for the name that DNS has for the client's address can be allowed",
   async () => {
     const directory = mkdtempSync(join(tmpdir(), "zoetrope-tls-"));
     onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
@@ -76,7 +76,7 @@ test.skipIf(!openssl)(
     // It has reported that the certificate expires soon.
     logMessages.length = 0;
 
-    const settings = { ...server, clientAuth: "need" } as const;
+    const settings = { ...server, clientAuth: "need", allowReverseDnsLookup: true } as const;
     const options = {
       context,
       settings,
