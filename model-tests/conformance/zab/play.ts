@@ -98,6 +98,13 @@ function configOf(id: number, ports: readonly ServerPorts[], dataDir: string): s
 const isMoreRecent = (one: Vote, other: Vote): boolean =>
   (one.peerEpoch - other.peerEpoch || one.zxid - other.zxid) > 0;
 
+/** The paths begin the first epoch with a quorum, and not with all five servers. */
+function startPeer(peer: SimServer): void {
+  const epoch = Number.parseInt(String(peer.disk.files("snap").get("currentEpoch")), 10);
+  if (!(epoch > 0)) peer.disk.put("data", "force-new-ensemble", Buffer.alloc(0));
+  peer.start();
+}
+
 class Player {
   readonly #server: ServerProcess;
   readonly #peers: readonly SimServer[];
@@ -171,11 +178,7 @@ class Player {
     try {
       await this.#network.open();
       server.start();
-      for (const peer of this.#peers) {
-        // The paths begin the first epoch with a quorum, and not with all five servers.
-        peer.disk.put("data", "force-new-ensemble", Buffer.alloc(0));
-        peer.start();
-      }
+      for (const peer of this.#peers) startPeer(peer);
       await this.#ballot().catch(() =>
         Promise.reject(
           new UsageError(
@@ -425,7 +428,7 @@ class Player {
     if (endsEpoch) {
       for (const peer of this.#peers) peer.crash({ losesPower: false });
       this.#setDisksStalled(false);
-      for (const peer of this.#peers) peer.start();
+      for (const peer of this.#peers) startPeer(peer);
     }
 
     if (killed !== null) {
