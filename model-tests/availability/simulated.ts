@@ -27,9 +27,10 @@ const FAULT_MS = 30_000;
 
 /**
  * A frozen leader must be replaced so fast that no write waits longer than this. The election takes
- * 2.5 s. The writers hold locks with short sessions, so they must also connect again.
+ * 2.5 s. But the writers hold locks with sessions of 6 s. They may lose their connections 2 s into
+ * the freeze, and then wait 2 s for the frozen server.
  */
-const MAX_FAILOVER_MS = 3500;
+const MAX_FAILOVER_MS = 4200;
 
 /** A reader rests for 100 ms between two reads. */
 const MAX_UNDISTURBED_WAIT_MS = 150;
