@@ -146,6 +146,16 @@ test("a wait uses up no epochs, and each waiting server names who is missing or 
   expect(epochOf(behind)).toBeLessThan(4);
 });
 
+test("a server that is still loading its data is not called empty", async () => {
+  const { ensemble, behind, emptied, absent } = await afterOutage(1, 3);
+  for (const server of [behind, ...emptied, ...absent]) server.start();
+  absent[0]!.isDiskStalled = true;
+  await ensemble.run(5000);
+
+  const who = `Missing: server ${absent[0]!.id}. Empty: server ${emptied[0]!.id}.`;
+  for (const server of [behind, ...emptied]) expect(troublesOf(server)).toContain(who);
+});
+
 test.for(["behind", "emptied"])(
   "force-new-ensemble on the %s server ends the wait",
   async (which) => {

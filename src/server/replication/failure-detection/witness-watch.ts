@@ -107,7 +107,7 @@ export class WitnessWatch {
     return this.#options.vote()?.leader ?? this.#options.config.serverId;
   }
 
-  /** The present servers that know of a reconfig that the candidate's history lacks. */
+  /** The present members that know of a reconfig that the candidate's history lacks. */
   #aheadOfCandidate(): ServerId[] {
     const { config, membership, vote } = this.#options;
     const history = vote();
@@ -118,7 +118,7 @@ export class WitnessWatch {
     // The version of a reconfig is its zxid. One with the counter 0 is a copy of a file.
     const isLater = (version: number) => version > history.zxid && counterOf(version as Zxid) > 0;
     return [config.serverId, ...membership.ofPeers.keys()]
-      .filter((id) => this.#standingOf(id) !== null && isLater(versionOf(id)))
+      .filter((id) => this.#standingOf(id) === "member" && isLater(versionOf(id)))
       .sort((one, other) => one - other);
   }
 
@@ -196,7 +196,10 @@ export class WitnessWatch {
 
     const heartbeat = heartbeatOf(id);
     if (heartbeat !== null) {
-      return standingShownBy({ peerEpoch: heartbeat.currentEpoch, zxid: heartbeat.zxid });
+      // A server that is still loading its data shows none.
+      const shown = standingShownBy({ peerEpoch: heartbeat.currentEpoch, zxid: heartbeat.zxid });
+      const awaitsDisk = heartbeat.leader === null && !heartbeat.isLooking;
+      return shown === "empty" && awaitsDisk ? null : shown;
     }
 
     // Apache's servers send no heartbeats, but the vote for one shows its history.
