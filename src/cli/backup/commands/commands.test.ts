@@ -408,6 +408,14 @@ test.for([
   expect(await run(command, ...args)).toMatch(/only once|only one of|only for a whole/);
 });
 
+test("a purge that keeps more because of a corrupt snapshot exits with 1", async () => {
+  const folder = join(directory, "server", "version-2");
+  const corrupt = readFileSync(join(folder, "snapshot.f")).fill(0xff, 100, 101);
+  for (const zxid of ["c", "d", "e"]) writeFileSync(join(folder, `snapshot.${zxid}`), corrupt);
+
+  expect(await run("purge", "@server", "-n", "3")).toMatch(/older files are kept.*exit code 1/s);
+});
+
 test("a command that does without a corrupt snapshot says so", async () => {
   truncateSync(join(directory, "server/version-2/snapshot.f"), 500);
 

@@ -54,7 +54,9 @@ export async function purge(
   for (const { message } of warnings) stderr.print(`${withPaths(message)}\n`);
   if (failure !== null) throw new Refusal(`Nothing was removed. ${withPaths(failure.message)}`);
 
+  let hasSkippedFile = false;
   const printFiles: Logger = ({ level, message, data }) => {
+    hasSkippedFile ||= level !== "info";
     if (level !== "info") return stderr.print(`${withPaths(message)}\n`);
 
     for (const file of String(data?.["files"]).split(",")) {
@@ -62,7 +64,7 @@ export async function purge(
     }
   };
   await runJob(removeOldFiles(open.directory.disk, count, printFiles));
-  return 0;
+  return hasSkippedFile ? 1 : 0;
 }
 
 /** The directories that a zoo.cfg names. `snapshots`, if given, must be its dataDir. */
