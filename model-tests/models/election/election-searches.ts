@@ -20,6 +20,12 @@ const ANY: Choice = [
 ];
 
 /**
+ * The same orders, for voters that have had a leader. One without an epoch names its leader to an
+ * observer only in an established epoch, which a search without new epochs never reaches.
+ */
+const WITH_EPOCH: Choice = ANY.map(([epoch, zxid]) => [epoch + 1, zxid]);
+
+/**
  * Different logs: the largest vote does not have the largest zxid, since the epoch counts first.
  */
 export const MIXED: ElectionBounds["histories"] = [[[0, 0]], [[0, 1]], [[1, 0]]];
@@ -52,7 +58,7 @@ const OBSERVER: ElectionBounds = {
   ...CRASH,
   voters: 2,
   observers: 1,
-  histories: [ANY, ANY, [[1, 1]]],
+  histories: [WITH_EPOCH, WITH_EPOCH, [[2, 1]]],
 };
 
 /** Only three of five servers are up, so all three must agree. */
