@@ -8,8 +8,6 @@
  */
 
 import { SUPER_LOGIN } from "../../harness/processes/super-user.ts";
-import type { Heal, Route } from "../../harness/processes/testbed.ts";
-import type { RequestSource } from "../../harness/requests/request-source.ts";
 import type { Request } from "../../harness/wire/messages.ts";
 import { noticedDamage } from "../../linearizability/nemeses/damage.ts";
 import { INQUIRY_INTERVAL_MS } from "../../spec/ensemble/observed-server.machine.ts";
@@ -21,40 +19,30 @@ import { COMMANDS } from "../../src/server/admin/commands/index.ts";
 import { exposition } from "../../src/server/admin/exposition.ts";
 import { healthOf } from "../../src/server/admin/health.ts";
 import { exportedMetrics } from "../../src/server/admin/metrics.ts";
-import type { Random } from "../../src/testing/random.ts";
 import { SESSION_ORDERS } from "../session-orders.ts";
-import type { SecondEnsemble } from "./second-ensemble.ts";
-import type { SimulatedCluster } from "./simulated-cluster.ts";
+import {
+  chooseLinks,
+  holdThenHeal,
+  holdTraffic,
+  type Operation,
+  type OperationContext,
+  orderTransfer,
+  restart,
+  sendFromAll,
+  sendRequests,
+  strangerAt,
+  WITHIN_MS,
+} from "./operation.ts";
+import { RARE_FAULTS } from "./rare-faults.ts";
 import type { SimulatedMachine } from "./simulated-machine.ts";
 import { PORTS } from "./simulated-routes.ts";
-import type { WireClient } from "./wire-client.ts";
-
-/** What an operation works with. simulate.ts builds one for each step. */
-interface OperationContext {
-  readonly cluster: SimulatedCluster;
-  readonly requests: RequestSource;
-  readonly clients: readonly WireClient[];
-
-  /** null unless the schedule has the operation "second ensemble". */
-  readonly secondEnsemble: SecondEnsemble | null;
-
-  /** The client and the server that the step names. */
-  readonly client: WireClient;
-  readonly server: SimulatedMachine;
-
-  /** How long a fault of this step lasts. */
-  readonly holdMs: number;
-  readonly random: Random;
-
-  /** Waits, but ends early when the step's fault has to end. */
-  sleep(ms: number): Promise<void>;
-}
-
-/** An operation that takes time returns a promise. */
-type Operation = (context: OperationContext) => unknown;
+import { visit } from "./visitor.ts";
 
 const FOUR_LETTER_WORDS = COMMANDS.flatMap(({ word }) => word ?? []);
 const STEADY_REQUEST_COUNT = 12;
+
+/** A quorum packet: the type PING, a zxid, no data and no identities. */
+const PING = Buffer.from(`00000005${"00".repeat(8)}${"ff".repeat(8)}`, "hex");
 
 /** What reaches a client port by mistake, in hexadecimal. */
 const NOISE = {
@@ -66,19 +54,6 @@ const NOISE = {
   "half a ConnectRequest": "000000080000000000000000",
 };
 
-/** Virtual time that a server gets to notice and fix a fault while there is no other one. */
-const WITHIN_MS = 8000;
-
-/** Sends `count` random requests, and rarely one more that lacks its last few bytes. */
-function sendRequests(
-  { requests, random }: OperationContext,
-  client: WireClient,
-  count: number,
-): void {
-  client.send(Array.from({ length: count }, () => requests.next(random)).flat());
-  if (requests.rarely) client.send(requests.next(random), random.int(1, 9));
-}
-
 /** Lets random clients send one request after the other, faster than the servers answer. */
 async function sendStream(
   context: OperationContext,
@@ -89,11 +64,6 @@ async function sendStream(
     random.pick(clients).send(draw());
     await sleep(random.next() * (1 + cluster.diskMs));
   }
-}
-
-/** Lets each client send a few requests. */
-function sendFromAll(context: OperationContext): void {
-  for (const client of context.clients) sendRequests(context, client, context.random.int(1, 3));
 }
 
 /**
@@ -225,56 +195,6 @@ export const ORDINARY_OPERATIONS = {
   purge: ({ server }) => server.purge(),
 } satisfies Record<string, Operation>;
 
-/** Waits for as long as the step's fault lasts, and then calls the functions that end the fault. */
-async function holdThenHeal(
-  { sleep, holdMs }: OperationContext,
-  heals: readonly Heal[],
-): Promise<void> {
-  await sleep(holdMs);
-  for (const heal of heals) heal();
-}
-
-/**
- * Chooses among the links between the step's server and other servers: all of its quorum links or
- * about half of them, and sometimes its election links too.
- */
-function chooseLinks({ cluster, server: { id }, random }: OperationContext): Route[] {
-  const share = random.pick([1, 1, 0.5]);
-  const withElections = random.chance(0.3);
-  return cluster.network.peerLinks.filter(
-    ({ from, to, kind }) =>
-      (from === id || to === id) && (kind === "quorum" || withElections) && random.chance(share),
-  );
-}
-
-/** Holds back the bytes that the step's server sends to other servers, or receives from them. */
-function holdTraffic(
-  context: OperationContext,
-  direction: "outgoing" | "incoming",
-  links = chooseLinks(context),
-): Heal[] {
-  return links.map(({ from, to, kind, forth, back }) => {
-    const isOpenedByServer = from === context.server.id;
-    const wires = isOpenedByServer
-      ? { outgoing: forth, incoming: back }
-      : { outgoing: back, incoming: forth };
-    const release = wires[direction].disturb({ hold: true });
-    if (kind !== "quorum") return release;
-
-    // The learner is the server that has opened a quorum link.
-    const reportRelease = context.cluster.oracle.holdsLink(from, to);
-    return () => {
-      release();
-      reportRelease();
-    };
-  });
-}
-
-/** Starts a server, unless a nemesis keeps it down. */
-function restart(server: SimulatedMachine): void {
-  if (!server.heldDown) server.start();
-}
-
 /** The lines of all members, in which the step's server and some others have changed roles. */
 function changeRoles({ cluster, server, random }: OperationContext): {
   all: string[];
@@ -305,18 +225,6 @@ function sendReconfig({ client, random }: OperationContext, fields: object): voi
     ...fields,
   };
   client.send(random.chance(0.9) ? [login, reconfig] : [reconfig]);
-}
-
-/** Orders each leader to transfer its leadership, and returns the successor. */
-function orderTransfer({ cluster, server, random }: OperationContext): SimulatedMachine {
-  const successor = cluster.role(server) === "leading" ? random.pick(cluster.servers) : server;
-
-  for (const other of cluster.servers) {
-    if (cluster.role(other) === "leading") {
-      other.process.input({ type: "TRANSFER_ORDERED", successor: successor.id as ServerId });
-    }
-  }
-  return successor;
 }
 
 /**
@@ -352,6 +260,10 @@ async function commitEverywhere(context: OperationContext): Promise<boolean> {
 
 /** Faults that need the exact control of time, links and disks that only the simulator has. */
 export const EXACT_FAULTS = {
+  ...RARE_FAULTS,
+
+  visitor: visit,
+
   "late output": (context) => holdThenHeal(context, holdTraffic(context, "outgoing")),
 
   "late input": (context) => holdThenHeal(context, holdTraffic(context, "incoming")),
@@ -720,6 +632,15 @@ export const EXACT_FAULTS = {
     await cluster.untilOrTimeout(() => Boolean(learnsFrom("leading")), WITHIN_MS / 2, 20);
     for (const address of addresses) network.detours.delete(address);
 
+    // Something else than a follower may listen at the port that the observer asks.
+    if (random.chance(0.4)) {
+      const stranger = strangerAt(cluster, `stranger:${observerMasterPort}`, random, PING);
+      for (const address of addresses) network.detours.set(address, stranger.address);
+      await cluster.time.sleep(INQUIRY_INTERVAL_MS + 100);
+      for (const address of addresses) network.detours.delete(address);
+      stranger.leave();
+    }
+
     // A client writes there just when the observer begins to ask the followers.
     const watchers = observer.process.server?.trace.watchers;
     const watcher = (chart: string, state: string): void => {
@@ -739,7 +660,13 @@ export const EXACT_FAULTS = {
    */
   "silent damage": ({ cluster, random }) => {
     const server = cluster.servers[0]!;
-    if (server.healthy && cluster.oracle.files.get(server.id)!.isAtRest) {
+
+    // A server that has never had a leader looks emptied, and rightly waits for a damaged one.
+    const allHaveData = cluster.servers.every(
+      ({ files }) =>
+        files.names().includes("currentEpoch") && Number(files.read("currentEpoch")) > 0,
+    );
+    if (allHaveData && server.healthy && cluster.oracle.files.get(server.id)!.isAtRest) {
       noticedDamage(server.files, random, true);
     }
   },
@@ -856,7 +783,12 @@ export const EXACT_FAULTS = {
 /**
  * These operations require something of the servers that holds only while there is no other fault.
  */
-export const EXCLUSIVE_OPERATIONS: readonly string[] = ["hung disk", "wrong tree"];
+export const EXCLUSIVE_OPERATIONS: readonly string[] = [
+  "hung disk",
+  "wrong tree",
+  "mute connection",
+  "visitor",
+];
 
 /** The operations that send a reconfig from a client of the simulator. */
 export const RECONFIGS: readonly string[] = ["other roles", "new members", "interrupted reconfig"];

@@ -16,7 +16,7 @@ import { FEATURES, type Schedule } from "./schedule.ts";
 export const NOT_VARIED: Readonly<Record<string, readonly string[]>> = {
   "TLS, SASL and the audit log are not simulated. The checks security and client-matrix vary them.":
     Object.keys({ ...TLS_KEYS, ...AUTH_KEYS, ...AUDIT_KEYS }).filter(
-      (key) => key !== "zoetrope.apacheSessionPasswords",
+      (key) => key !== "zoetrope.apacheSessionPasswords" && !key.startsWith("enforce.auth"),
     ),
   "Only the real host reads them.": [
     ...Object.keys(ADMIN_KEYS),

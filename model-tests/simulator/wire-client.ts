@@ -27,6 +27,8 @@ const FIXED_XIDS: Readonly<Record<number, number>> = {
   [OpCode.auth]: Xid.auth,
 };
 
+const LOGIN = { type: OpCode.auth, kind: 0, scheme: "digest", auth: Buffer.from("guest:guest") };
+
 /** Further requests are dropped while this many wait for a connection. */
 const MAX_UNSENT = 200;
 
@@ -234,6 +236,9 @@ export class WireClient {
         link.raw.connect(this.#connectFields(this.#session, timeoutMs));
 
         const hasNothingToSend = this.#unsent.length === 0;
+        if (this.#cluster.oracle.config.enforceAuth && this.#random.chance(0.9)) {
+          this.#unsent.unshift({ request: LOGIN, missingBytes: 0 });
+        }
         this.send(hasNothingToSend ? (this.#requests?.first(this.#random) ?? []) : []);
       },
       data: (chunk) => {

@@ -292,6 +292,8 @@ export class Conversation {
         ? loggedIn(this.#callers.received, request, facts.config)
         : this.#callers.received;
 
+    const loginError = loginErrorOf(type, caller, facts.config);
+
     const call: Call = {
       type,
       xid,
@@ -307,15 +309,16 @@ export class Conversation {
       voters: ledger.voters,
       previousWrite: this.#lastWrite,
       zxid: null,
-      isRefused: caller === null || isTooLong({ type, bytes }, facts.config),
+      loginError,
+      isRefused: loginError !== 0 || isTooLong({ type, bytes }, facts.config),
     };
 
     this.#callers.received = call.caller;
     this.#hasLastRequest =
-      caller === null || type === OpCode.closeSession || !isTaken(type, facts.config);
+      loginError !== 0 || type === OpCode.closeSession || !isTaken(type, facts.config);
 
     // A write that is too long fails like any invalid one, but without a txn.
-    if (isWrite(type) && !isTooLong(call, facts.config)) this.#lastWrite = call;
+    if (isWrite(type) && !call.isRefused) this.#lastWrite = call;
     this.#waiting.push(call);
     this.#register(call);
     if (type !== OpCode.ping) facts.addToTimeline?.(`→ ${describeCall(call)}`);
@@ -324,7 +327,7 @@ export class Conversation {
   /** Adds a write to its session, where the ledger looks for the request of a txn. */
   #register(call: Call): void {
     const { session } = this.handshake;
-    if (session === null || !isWrite(call.type)) return;
+    if (session === null || !isWrite(call.type) || call.loginError !== 0) return;
     session.isGivenUp ||= call.type === OpCode.closeSession;
     session.writes.set(call.xid, [...(session.writes.get(call.xid) ?? []), call]);
   }
@@ -403,10 +406,11 @@ export class Conversation {
   #expected(call: Call, zxid: number, err: number, session: Session): Answer {
     const { verdict, config } = this.context.facts;
     const { type, request } = call;
+    if (call.loginError !== 0) return call.loginError;
     if (!isTaken(type, config)) return ErrorCode.UNIMPLEMENTED;
     if (type === OpCode.auth) {
       this.#callers.answered = call.caller;
-      return call.isRefused ? ErrorCode.AUTHFAILED : {};
+      return {};
     }
 
     const version = this.#show(zxid, () => `the answer to ${describeCall(call)}`);
@@ -632,6 +636,18 @@ function loggedIn(
 
   const powers = config.superDigest?.split(",").includes(id) ? [{ scheme: "super", id: "" }] : [];
   return { ...caller, ids: [...caller.ids, ...powers, { scheme, id }] };
+}
+
+/**
+ * The error with which the server must end the connection at this request; 0 if there is none.
+ * @param caller the identities with this request; null if it is a login that must fail
+ */
+function loginErrorOf(type: number, caller: Caller | null, { enforceAuth }: ServerConfig): number {
+  // No simulated server has SASL users.
+  if (caller === null || type === OpCode.sasl) return ErrorCode.AUTHFAILED;
+
+  const isAdmitted = !enforceAuth || caller.ids.some(({ scheme }) => scheme === "digest");
+  return isAdmitted || type === OpCode.auth ? 0 : ErrorCode.SESSIONCLOSEDREQUIRESASLAUTH;
 }
 
 /** Whether the request fails because of its length, whatever else happens. */

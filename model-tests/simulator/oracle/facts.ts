@@ -77,6 +77,9 @@ export interface Call {
 
   /** The client's identities, with all logins before this request. */
   readonly caller: Caller;
+
+  /** The error that it must get because a login has failed or is missing; otherwise 0. */
+  readonly loginError: number;
   readonly arrivedMs: number;
 
   /**

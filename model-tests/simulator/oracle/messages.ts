@@ -27,6 +27,9 @@ export function readAnswer(type: number, err: number, reader: JuteReader): Answe
     err === 0 && isKnown(type)
       ? unlessMalformed(() => withSortedLists(decodeResponse(type, reader)))
       : err;
+
+  // A failed SASL step has a token too.
+  if (type === OpCode.sasl) unlessMalformed(() => reader.buffer());
   return reader.remaining === 0 ? answer : null;
 }
 

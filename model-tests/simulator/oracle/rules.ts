@@ -68,6 +68,9 @@ export const RULES = {
   TreeIsSentOnlyIfNeeded:
     "A learner gets a whole tree only if its master cannot send the txns that it lacks.",
   HungDiskIsReported: "A server logs an error if a txn has waited for its disk for seconds.",
+  MuteConnectionEnds: "A server closes a connection that does not ask for a session in time.",
+  ClientRecovers:
+    "After a mishap, production's client works again, unless its credentials are wrong.",
   MarksAreTrue:
     "The epoch files name the epoch of a serving voter, and lastCommitted names a committed txn.",
   RestoreBeginsAnew:

@@ -346,9 +346,9 @@ export class SimHost {
     const isListening = network.listen(address, name, (peer, stream) =>
       this.#streamEnd(this.accept(port, peer, stream), () => {}),
     );
-    this.#listening.set(address, port);
 
     if (isListening) {
+      this.#listening.set(address, port);
       this.input({ type: "LISTENING", port });
     } else {
       this.input({ type: "LISTEN_FAILED", port, error: "the port is in use" });
