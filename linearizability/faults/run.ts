@@ -148,9 +148,11 @@ export async function run(options: RunOptions): Promise<RunResult> {
     ...[...asked, ...nemeses].map((part) => part.settings ?? {}),
   );
 
-  const drawn = Object.entries(plan.settings).map(([key, value]) =>
-    value.includes(",") ? `${key} (${value.split(",").length} values)` : `${key}=${value}`,
-  );
+  const drawn = Object.entries(plan.settings)
+    .filter(([key, value]) => settings[key] === value)
+    .map(([key, value]) =>
+      value.includes(",") ? `${key} (${value.split(",").length} values)` : `${key}=${value}`,
+    );
   if (drawn.length > 0) say(`the seed chooses these settings: ${drawn.join(", ")}`);
 
   const flush = (): void => {

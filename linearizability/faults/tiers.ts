@@ -14,7 +14,7 @@ import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
 import { EVERYTHING, NEMESES } from "../nemeses/index.ts";
 import { loseAnswers } from "../nemeses/program.ts";
-import { drawThresholds } from "../steps/drawn-thresholds.ts";
+import { drawInnerSettings, drawThresholds } from "../steps/drawn-settings.ts";
 import type { ProgramPlan } from "./program.ts";
 
 /** Everything that decides one run. */
@@ -239,6 +239,7 @@ function drawSettings(asked: Asked): Settings {
 
   const hasLocalSessions = Random.of(asked.seed, "local sessions").chance(LOCAL_SESSIONS_SHARE);
   return {
+    ...drawInnerSettings(Random.of(asked.seed, "settings")),
     "zoetrope.thresholds": drawThresholds(Random.of(asked.seed, "thresholds")),
     ...(hasLocalSessions && {
       localSessionsEnabled: "true",

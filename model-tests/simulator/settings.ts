@@ -3,6 +3,7 @@
  * or flag is varied without a line here. A key that is not varied needs a reason in `NOT_VARIED`.
  */
 import { SUPER_SETTING } from "../../harness/processes/super-user.ts";
+import { drawValue } from "../../linearizability/steps/drawn-settings.ts";
 import { ADMIN_KEYS, AUDIT_KEYS } from "../../src/server/config/keys/admin-keys.ts";
 import { AUTH_KEYS } from "../../src/server/config/keys/auth-keys.ts";
 import { DEFAULTS, KEYS } from "../../src/server/config/keys/config-keys.ts";
@@ -49,12 +50,6 @@ export const NOT_VARIED: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** A drawn number lies between the default divided by this, and the default multiplied by it. */
-const MAX_FACTOR = 16;
-
-/** A setting that is off by default, or follows from others, gets a value of about this size. */
-const USUAL_NUMBER = 64;
-
 /** Most runs have short ticks. With the default of 2 s, syncLimit would pass first. */
 const MIN_SUSPECT_AFTER_MS = 500;
 
@@ -80,14 +75,6 @@ export function drawSettings(share: number, random: Random): string[] {
     const isTooShort = key === "minSessionTimeout" && Number(value) < MIN_TIMEOUT_MS;
     return random.chance(share) && isAllowed && !isTooShort ? [`${key}=${value}`] : [];
   });
-}
-
-function drawValue(usual: unknown, random: Random): boolean | number {
-  if (typeof usual === "boolean") return !usual;
-
-  const middle = typeof usual === "number" && usual > 0 ? usual : USUAL_NUMBER;
-  const value = middle * MAX_FACTOR ** (2 * random.next() - 1);
-  return Number.isInteger(middle) ? Math.ceil(value) : value;
 }
 
 /** The lines of zoo.cfg for a schedule. Of two lines with the same key, the later one counts. */
