@@ -115,13 +115,13 @@ export function orderTransfer({ cluster, server, random }: OperationContext): Si
 
 /**
  * Another program listens at this address, unless it is taken. When it gets bytes, it closes the
- * connection, stays silent, or sends `reply`.
+ * connection, stays silent, or sends a `reply`.
  */
 export function strangerAt(
   { network }: SimulatedCluster,
   address: string,
   random: Random,
-  reply?: Buffer,
+  reply = (): Buffer => Buffer.alloc(0),
 ): { readonly address: string; readonly leave: Heal } {
   const streams: Stream[] = [];
   const isListening = network.listen(address, "stranger", (_, stream) => {
@@ -129,7 +129,7 @@ export function strangerAt(
     return {
       host: "stranger",
       connected: () => {},
-      data: () => random.pick([() => stream.end(), () => reply && stream.write(reply), () => {}])(),
+      data: () => random.pick([() => stream.end(), () => stream.write(reply()), () => {}])(),
       closed: () => {},
     };
   });

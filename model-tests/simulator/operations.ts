@@ -634,7 +634,9 @@ export const EXACT_FAULTS = {
 
     // Something else than a follower may listen at the port that the observer asks.
     if (random.chance(0.4)) {
-      const stranger = strangerAt(cluster, `stranger:${observerMasterPort}`, random, PING);
+      // An observer that has lost its leader rightly complains of a master that sends this.
+      const reply = () => (cluster.role(observer) === "observing" ? PING : Buffer.alloc(0));
+      const stranger = strangerAt(cluster, `stranger:${observerMasterPort}`, random, reply);
       for (const address of addresses) network.detours.set(address, stranger.address);
       await cluster.time.sleep(INQUIRY_INTERVAL_MS + 100);
       for (const address of addresses) network.detours.delete(address);

@@ -28,7 +28,7 @@ const MISHAPS: Readonly<Record<string, (visit: Visit) => Promise<ZooKeeper>>> = 
 
   /** Its only address is that of another program, until it gets the right ones. */
   "wrong address": async ({ cluster, random, routes, start }) => {
-    const stranger = strangerAt(cluster, "stranger:1", random, Buffer.from("HTTP/1.1 400"));
+    const stranger = strangerAt(cluster, "stranger:1", random, () => Buffer.from("HTTP/1.1 400"));
     const zk = start(`${routes.addresses.split(".")[0]}.${stranger.address}`);
     await cluster.time.sleep(random.int(1, SESSION_MS));
 
