@@ -1,7 +1,7 @@
 /**
  * The mode of `npm run bench` that measures speed. It puts load on real server processes over real
  * sockets, and reports the results as tables, JSON and a page. With `--peer`, Apache ZooKeeper gets
- * the same load, as it comes and tuned.
+ * the same load, as it comes and tuned, and so does the floor.
  */
 import { writeFileSync } from "node:fs";
 import { systemOf } from "../harness/processes/system.ts";
@@ -14,10 +14,10 @@ import { hottestFunctions } from "./profile/hottest.ts";
 import { clock, Progress } from "./report/progress.ts";
 import { rankedTable, resultTables } from "./report/table.ts";
 import { APACHE_TUNED, BenchResult, OURS, thisMachine } from "./results.ts";
-import { estimateSeconds, generatorCheck, generatorNote, runAll } from "./run.ts";
+import { estimateSeconds, generatorNote, runAll } from "./run.ts";
 import { type Scenario, scenariosOf, selectScenarios } from "./scenarios.ts";
 import { apacheSystems } from "./systems/apache.ts";
-import { type MeasuredSystem, zoetrope } from "./systems/system.ts";
+import { floor, type MeasuredSystem, zoetrope } from "./systems/system.ts";
 import { wideSurvey } from "./wide-survey.ts";
 import "../harness/pages/jsx.ts";
 
@@ -54,7 +54,6 @@ export async function measure(options: MeasureOptions): Promise<number> {
   }
   const note = generatorNote(measurements, OURS);
   if (note !== "") say(`\n${note}`);
-  if (options.generatorCheck) say(`\n${generatorCheck(measurements)}`);
 
   await writeResult(out, { date, machine: thisMachine(), systems, measurements }, scenarios);
   if (profileDir !== null) say(hottestFunctions(profileDir));
@@ -84,7 +83,7 @@ export async function writeResult(
 
 /** Our system, followed by those that `--peer` asks for, if any. */
 function systemsOf(
-  { set, peer, serverBuild, slowdown }: MeasureOptions,
+  { set, peer, serverBuild, slowdown, tls }: MeasureOptions,
   profileDir: string | null,
 ): MeasuredSystem[] {
   const ours = zoetrope(CHECKOUT, {
@@ -98,7 +97,9 @@ function systemsOf(
 
   // The survey has so many loads that it has time only for the faster Apache.
   const peers = apacheSystems(other).filter(({ name }) => set !== "wide" || name === APACHE_TUNED);
-  return [ours, ...peers];
+
+  // The floor has no TLS.
+  return [ours, ...peers, ...(tls ? [] : [floor()])];
 }
 
 function say(line: string): void {

@@ -78,9 +78,6 @@ export interface MeasureOptions {
 
   /** The slowdown that is planted in our servers; null for none. */
   readonly slowdown: SlowdownName | null;
-
-  /** Whether to measure only the limit of the load generator itself. */
-  readonly generatorCheck: boolean;
 }
 
 /** Puts load on servers that run already. */
@@ -98,7 +95,7 @@ export type BenchOptions =
   | { readonly kind: "publish"; readonly file: string };
 
 /** The options that need servers which the bench starts itself. */
-const OWN_SERVERS = ["set", "seed", "peer", "profile", "tls", "generatorCheck"];
+const OWN_SERVERS = ["set", "seed", "peer", "profile", "tls"];
 
 /** The options that ask for a measurement of speed instead of a comparison of revisions. */
 const MEASURING = [...OWN_SERVERS, "only", "rounds", "seconds", "connect"];
@@ -177,7 +174,7 @@ export const command = commandLine(
       "requests each, and 100 % reads",
     commaList,
   )
-  .addOption(peerOption("interleave runs with these servers, stock and tuned"))
+  .addOption(peerOption("interleave runs with these servers, stock and tuned, and with the floor"))
   .option(
     "--rounds <n>",
     `runs of each load, of which the median is shown; default: ${ROUNDS}`,
@@ -194,7 +191,6 @@ export const command = commandLine(
     "--profile",
     "write a CPU profile of every Zoetrope server and list its hottest functions",
   )
-  .option("--generator-check", "measure the load generator's maximum against a bare socket loop")
   .optionsGroup("Other tools:")
   .option(
     "--publish <file>",
@@ -228,8 +224,7 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     return { kind: "compare", against, loads: [...new Set(loads)], minutes, ...common };
   }
 
-  const { profile = false, tls = false, generatorCheck = false } = given;
-  const only = generatorCheck ? ["bare-socket"] : (given.only ?? []);
+  const { profile = false, tls = false, only = [] } = given;
   const { set = "standard", rounds = ROUNDS, seconds } = given;
   const { peer = set === "wide" ? "zookeeper" : undefined, seed = randomInt(MAX_SEED) } = given;
   if (given.seed !== undefined && set !== "wide") throw new UsageError("--seed needs --set wide.");
@@ -247,7 +242,6 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
     seconds,
     profile,
     tls,
-    generatorCheck,
     ...common,
   };
 }

@@ -13,6 +13,7 @@ import { pick } from "effect/Struct";
 export const OURS = "zoetrope";
 export const APACHE = "apache";
 export const APACHE_TUNED = "apache-tuned";
+export const FLOOR = "floor";
 
 /**
  * A measured number. JSON has null in place of NaN and Infinity, which result from too few samples.

@@ -11,7 +11,7 @@ import { sum } from "d3-array";
 import { EVENTS, SeedSnapshots } from "./events/events.ts";
 import { isGeneratorSaturated, median } from "./measurement.ts";
 import type { Progress } from "./report/progress.ts";
-import { eventsOf, figureOf, loadsOf, thousands } from "./report/table.ts";
+import { loadsOf } from "./report/table.ts";
 import type { Measurement } from "./results.ts";
 import type { EventScenario, LoadScenario, Scenario } from "./scenarios.ts";
 import { type Running, SteadyLoad } from "./steady-load.ts";
@@ -67,6 +67,8 @@ export async function runAll(
   return measurements;
 }
 
+const canRunOn = ({ runs = () => true }: MeasuredSystem): ((scenario: Scenario) => boolean) => runs;
+
 /**
  * All load scenarios with the same number of servers. Systems alternate after every run, so that
  * other activity on the machine affects all equally.
@@ -92,7 +94,7 @@ class LoadGroup {
 
     try {
       const settings = tls ? tlsSettings(certificates) : [];
-      for (const system of this.#systems) {
+      for (const system of this.#systems.filter((it) => scenarios.some(canRunOn(it)))) {
         progress.beginStep(`starting ${servers} × ${system.name}`);
         running.push({
           system,
@@ -119,7 +121,8 @@ class LoadGroup {
     const loads: SteadyLoad[] = [];
 
     try {
-      for (const one of running) loads.push(await SteadyLoad.open(one, scenario, { seconds, tls }));
+      const able = running.filter(({ system }) => canRunOn(system)(scenario));
+      for (const one of able) loads.push(await SteadyLoad.open(one, scenario, { seconds, tls }));
       if (scenario.ratePerSecond === null) await this.#warmUp(loads, scenario);
 
       for (let round = 1; round <= rounds; round++) {
@@ -186,7 +189,9 @@ async function runEvents(
   const measurements: Measurement[] = [];
   try {
     for (const scenario of events) {
-      const own = scenario.skipsPeer ? systems.slice(0, 1) : systems;
+      const own = scenario.skipsPeer
+        ? systems.slice(0, 1)
+        : systems.filter((it) => canRunOn(it)(scenario));
       if (scenario.isIdle) {
         const all = await Promise.all(own.map((system) => measure(scenario, system)));
         measurements.push(...all.flat());
@@ -222,21 +227,4 @@ export function generatorNote(measurements: readonly Measurement[], ours: string
     ? `${figures}. In that scenario the generator may limit the throughput, so compare ` +
         "the column CPU/op instead."
     : `${figures}. Servers on the same machine compete with it for the cores.`;
-}
-
-/** Reports the generator's throughput against a server that does nothing. */
-export function generatorCheck(measurements: readonly Measurement[]): string {
-  const loop = eventsOf(measurements, "bare-socket");
-  const describe = (load: string) => {
-    const answers = figureOf(loop, "bare-socket", `${load}: answers`)?.value ?? Number.NaN;
-    const cost =
-      figureOf(loop, "bare-socket", `${load}: generator's CPU per request`)?.value ?? Number.NaN;
-    return `${load}: ${thousands(answers)}/s at ${cost.toFixed(2)} µs of its own CPU per request`;
-  };
-
-  return (
-    "Against a server that does no work, the load generator reached " +
-    `${describe("50 × 1")}, ${describe("50 × 50")}. Results below these rates show the ` +
-    "limit of the server, not of the generator."
-  );
 }

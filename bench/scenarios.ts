@@ -50,7 +50,6 @@ export type EventName =
   | "many-watches"
   | "observers"
   | "idle"
-  | "bare-socket"
   | "wide-start"
   | "wide-shell"
   | "wide-backup"
@@ -208,11 +207,7 @@ const BY_SET: Readonly<Record<Exclude<SetName, "wide">, readonly Scenario[]>> = 
   ],
 };
 
-export const SCENARIOS: readonly Scenario[] = [
-  ...BY_SET.standard,
-  ...BY_SET.large,
-  ownEvent("bare-socket", 6, "A bare socket loop in Node: what reads cost the platform"),
-];
+export const SCENARIOS: readonly Scenario[] = [...BY_SET.standard, ...BY_SET.large];
 
 /** The scenarios of a set whose sizes are fixed. */
 export function scenariosOf(set: keyof typeof BY_SET): readonly Scenario[] {

@@ -1,6 +1,6 @@
 /**
  * The table of the bench's events, which are the scenarios other than a steady load. This file also
- * has the smallest event, and the prepared snapshots (seeds) from which others start.
+ * has the prepared snapshots (seeds) from which others start.
  */
 
 import { linkSync, mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -8,14 +8,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
-import type { LoadOutcome } from "../load/jobs/job.ts";
-import { runLoad } from "../load/run-load.ts";
 import type { EventName } from "../scenarios.ts";
-import { bareSocket } from "../systems/system.ts";
 import { followerJoins, growth, manyWatches } from "./at-scale.ts";
 import { clientLibraries } from "./client-libraries.ts";
 import type { Event, Seed } from "./event.ts";
-import { figure, result, withEnsemble } from "./event.ts";
 import { failover } from "./failover.ts";
 import { idleServers } from "./idle-cpu.ts";
 import { idle } from "./many-sessions.ts";
@@ -23,42 +19,7 @@ import { observers } from "./observers.ts";
 import { backupAndRestore, shellCommands, startAndJoin } from "./operator-jobs.ts";
 import { largeTree, memory } from "./tree-size.ts";
 
-const work = { kind: "mix", readPercent: 100, valueBytes: 1024, nodes: 1000 } as const;
-
-/**
- * Cost of reads in a minimal socket loop in Node, and the most load that the generator can produce.
- */
-const bareSocketLoop: Event = (context) =>
-  withEnsemble({ ...context, system: bareSocket() }, { servers: 1 }, async ({ ports, pids }) => {
-    const measure = (outstanding: number) => {
-      const shape = {
-        sessions: 50,
-        outstanding,
-        warmUpMs: 700,
-        windowMs: 2000,
-        ratePerSecond: null,
-      };
-      return runLoad({ kind: "load", ports, pids, work, ...shape });
-    };
-
-    const single = await measure(1);
-    const pipelined = await measure(50);
-    return {
-      ...result(context, [...figuresOf("50 × 1", single), ...figuresOf("50 × 50", pipelined)]),
-      system: "bare-socket",
-    };
-  });
-
-function figuresOf(load: string, { operations, seconds, serverCpu, generatorCpu }: LoadOutcome) {
-  return [
-    figure(`${load}: answers`, operations / seconds, "/s"),
-    figure(`${load}: loop's CPU per request`, ((serverCpu[0] as number) / operations) * 1e6, "µs"),
-    figure(`${load}: generator's CPU per request`, (generatorCpu / operations) * 1e6, "µs"),
-  ];
-}
-
 export const EVENTS: Readonly<Record<EventName, Event>> = {
-  "bare-socket": bareSocketLoop,
   memory,
   "idle-servers": idleServers,
   failover,

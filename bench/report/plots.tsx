@@ -19,7 +19,7 @@ export interface Run {
   readonly measurements: readonly Measurement[];
 }
 
-const COLOURS = ["var(--blue)", "var(--soft)", "var(--orange)"];
+const COLOURS = ["var(--blue)", "var(--soft)", "var(--orange)", "var(--good)"];
 const WIDE = { width: 1200, marginLeft: 64, marginTop: 36, marginBottom: 44 };
 
 /** The scenarios that get a plot of their percentiles, in this order. */
@@ -387,13 +387,11 @@ export function CpuPerOperation({ scenarios, systems, measurements }: Run) {
     // With one request at a time, other activities of a server would dominate.
     if (scenario.kind !== "load" || scenario.sessions * scenario.outstanding <= 1) return [];
 
-    const runs = systems.map((system) => loadsOf(measurements, scenario.name, system));
-    if (runs.some(([first]) => !Number.isFinite(first?.cpuMicrosPerOperation))) return [];
-    return runs.map((own, i) => ({
-      title: scenario.title,
-      system: systems[i],
-      micros: median(own.map((run) => run.cpuMicrosPerOperation)),
-    }));
+    return systems.flatMap((system) => {
+      const runs = loadsOf(measurements, scenario.name, system);
+      const micros = median(runs.map((run) => run.cpuMicrosPerOperation));
+      return Number.isFinite(micros) ? [{ title: scenario.title, system, micros }] : [];
+    });
   });
   if (bars.length === 0) return null;
 

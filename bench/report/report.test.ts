@@ -34,6 +34,17 @@ test("the ratio is to the best of the other systems", () => {
   expect(resultTables(scenarios, systems, runs)).toMatch(/best other +2\.00 × +0\.50 ×/);
 });
 
+test("the floor has its own ratio, and is no rival", () => {
+  const systems = ["zoetrope", "zookeeper", "floor"];
+  const runs = [2, 8, 1].map((cost, at) => loadMeasurement("3-60x50-r90", systems[at]!, cost));
+  const withoutFloor = systems.slice(0, 2).map((system) => loadMeasurement("3-churn", system, 1));
+
+  const text = resultTables(scenarios, systems, [...runs, ...withoutFloor]);
+  expect(text).toMatch(/best other +4\.00 ×.*\n +floor .*\n +ratio to the floor +0\.50 ×/);
+  expect(text).toContain("connect, create, close");
+  expect(rankedTable(scenarios, systems, runs)).toMatch(/4\.00 × +50 %$/);
+});
+
 test("the ranking of loads and events begins with the smallest lead", () => {
   const rows = rankedTable(scenarios, ["zoetrope", "zookeeper"], measurements).split("\n").slice(1);
 

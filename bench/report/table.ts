@@ -6,7 +6,13 @@
 
 import { formatTable } from "../../src/cli/table.ts";
 import { median } from "../measurement.ts";
-import type { EventMeasurement, LoadMeasurement, Measurement, Unit } from "../results.ts";
+import {
+  type EventMeasurement,
+  FLOOR,
+  type LoadMeasurement,
+  type Measurement,
+  type Unit,
+} from "../results.ts";
 import type { Scenario } from "../scenarios.ts";
 import { meansOfThirds } from "../warm-up.ts";
 
@@ -70,20 +76,28 @@ function loadTable(
   systems: readonly string[],
   all: readonly Measurement[],
 ): string {
+  const peers = systems.filter((system) => system !== FLOOR);
   const measured = scenarios.filter(({ name }) =>
-    systems.every((system) => loadsOf(all, name, system).length > 0),
+    peers.every((system) => loadsOf(all, name, system).length > 0),
   );
   if (measured.length === 0) return "";
 
   const rows = [["", ...COLUMNS.map(({ head }) => head)]];
   for (const { name, title } of measured) {
-    const runs = systems.map((system) => loadsOf(all, name, system));
+    const runs = peers.map((system) => loadsOf(all, name, system));
     rows.push(
       [title],
-      ...runs.map((own, i) => [`  ${systems[i]}`, ...COLUMNS.map((column) => cell(column, own))]),
+      ...runs.map((own, i) => [`  ${peers[i]}`, ...COLUMNS.map((column) => cell(column, own))]),
     );
 
     if (runs.length > 1) rows.push(["  ratio to the best other", ...ratios(runs)]);
+
+    const ofFloor = loadsOf(all, name, FLOOR);
+    if (ofFloor.length === 0) continue;
+    rows.push(
+      [`  ${FLOOR}`, ...COLUMNS.map((column) => cell(column, ofFloor))],
+      ["  ratio to the floor", ...ratios([runs[0]!, ofFloor])],
+    );
   }
 
   return formatTable(rows, { right: COLUMNS.map((_, i) => i + 1) }).join("\n");
@@ -101,19 +115,20 @@ export function rankedTable(
 
   const ranked = compared
     .filter(({ values }) => values.length > 1 && values.every(Number.isFinite))
-    .map(({ title, unit, values: [ours, ...others] }) => {
+    .map(({ title, unit, floor, values: [ours, ...others] }) => {
       const isRate = unit === "/s";
       const best = isRate ? Math.max(...others) : Math.min(...others);
       const lead = isRate ? ours! / best : best / ours!;
+      const share = Number.isFinite(floor) ? `${Math.round((100 * ours!) / floor)} %` : "";
       return {
         lead,
-        row: [title, inUnit(ours!, unit), inUnit(best, unit), `${lead.toFixed(2)} ×`],
+        row: [title, inUnit(ours!, unit), inUnit(best, unit), `${lead.toFixed(2)} ×`, share],
       };
     })
     .sort((one, other) => one.lead - other.lead);
 
-  const head = ["smallest lead first", systems[0]!, "best other", "as fast"];
-  return formatTable([head, ...ranked.map(({ row }) => row)], { right: [1, 2, 3] }).join("\n");
+  const head = ["smallest lead first", systems[0]!, "best other", "as fast", "of the floor"];
+  return formatTable([head, ...ranked.map(({ row }) => row)], { right: [1, 2, 3, 4] }).join("\n");
 }
 
 /** One figure of all systems, beginning with ours. */
@@ -121,6 +136,9 @@ interface Compared {
   readonly title: string;
   readonly unit: Unit;
   readonly values: readonly number[];
+
+  /** The floor's rate, which is not among the `values`; NaN if it has none. */
+  readonly floor: number;
 }
 
 function comparedLoad(
@@ -128,10 +146,11 @@ function comparedLoad(
   systems: readonly string[],
   all: readonly Measurement[],
 ): Compared[] {
-  const values = systems.map((system) =>
-    median(loadsOf(all, name, system).map((run) => run.operationsPerSecond)),
-  );
-  return [{ title, unit: "/s", values }];
+  const rateOf = (system: string): number =>
+    median(loadsOf(all, name, system).map((run) => run.operationsPerSecond));
+
+  const values = systems.filter((system) => system !== FLOOR).map(rateOf);
+  return [{ title, unit: "/s", values, floor: rateOf(FLOOR) }];
 }
 
 function comparedEvent({ name, title }: Scenario, all: readonly Measurement[]): Compared[] {
@@ -140,6 +159,7 @@ function comparedEvent({ name, title }: Scenario, all: readonly Measurement[]): 
   return (measured[0]?.figures ?? []).map((figure) => ({
     title: `${title}: ${figure.name}`,
     unit: figure.unit,
+    floor: Number.NaN,
     values: measured.map(
       ({ system }) => figureOf(measured, system, figure.name)?.value ?? Number.NaN,
     ),

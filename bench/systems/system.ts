@@ -1,13 +1,13 @@
 /**
- * The systems that the bench can measure: Zoetrope from any checkout, Apache ZooKeeper, and a bare
- * socket loop. A system says how to launch one kind of server as processes on this machine.
+ * The systems that the bench can measure: Zoetrope from any checkout, Apache ZooKeeper, and the
+ * floor. A system says how to launch one kind of server as processes on this machine.
  *
  * The probe is a module that is loaded into Zoetrope's servers to measure them from inside.
  */
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import { pathToFileURL } from "node:url";
 import { execaSync } from "execa";
 import { inCheckout } from "../../harness/checkout.ts";
 import { Authority } from "../../harness/processes/certificates.ts";
@@ -22,11 +22,16 @@ import { syncDirectory } from "../../src/host/disk/directories.ts";
 import { listFiles } from "../../src/host/disk/directory-listing.ts";
 import { logsOf, snapshotsOf } from "../../src/server/persistence/file-names.ts";
 import { planPurge } from "../../src/server/persistence/purge.ts";
+import { FLOOR } from "../results.ts";
+import type { Scenario } from "../scenarios.ts";
 
 /** A `System` with what only the bench needs. Its `name` is a short one, for tables. */
 export interface MeasuredSystem extends Pick<System, "name" | "launcher"> {
   /** Name with version, for the results. */
   readonly title: string;
+
+  /** Whether the system can run this scenario; by default it runs all. */
+  readonly runs?: (scenario: Scenario) => boolean;
 
   /** The command line that starts the system's own shell. */
   readonly shell?: readonly string[];
@@ -162,16 +167,15 @@ export function zoetrope(checkout: string, options: ZoetropeOptions = {}): Measu
   };
 }
 
-/**
- * A bare socket loop in Node that answers reads with constant replies: the cost of the platform
- * itself.
- */
-export function bareSocket(): MeasuredSystem {
-  const main = fileURLToPath(new URL("./bare-socket-server.ts", import.meta.url));
+/** The least that three Node processes must do for reads and writes (floor/main.ts). */
+export function floor(): MeasuredSystem {
+  const main = inCheckout("bench/systems/floor/main.ts");
   return {
-    name: "bare-socket",
-    title: `A bare socket loop, Node ${process.version}`,
+    name: FLOOR,
+    title: `The least that three servers must do, Node ${process.version}`,
     launcher: (zooCfg) => ({ command: process.execPath, args: [main, zooCfg] }),
+    runs: (scenario) =>
+      scenario.kind === "load" && scenario.servers === 3 && scenario.work.kind === "mix",
   };
 }
 
