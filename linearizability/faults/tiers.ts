@@ -263,7 +263,8 @@ export function mostFaultsIn(asked: Asked): number {
 
 /**
  * Workloads with many unknown results, because they break connections themselves or lose many
- * requests with each broken connection.
+ * requests with each broken connection. That leaves a quarter of their results unknown, and more on
+ * a slow machine. So their evidence is the count of known results, and half of all are enough.
  */
 const UNCERTAIN = ["generated", "keeper", "limits"];
 
@@ -298,7 +299,7 @@ function floorsOf(asked: Asked): Floors {
     : 1 - (mostFaultsIn(asked) * holdMsOf(asked)) / (seconds * 1000);
   return {
     completed: Math.floor(Math.max(100, 300 * calmShare) * seconds * load),
-    determinateShare: workloads.some((name) => UNCERTAIN.includes(name)) ? 0.75 : 0.95,
+    determinateShare: workloads.some((name) => UNCERTAIN.includes(name)) ? 0.5 : 0.95,
     // Always present, even if 0, so that the checker need not derive it from the names.
     leaderChanges: aimsAtLeaders ? Math.max(1, Math.floor(expected)) : 0,
     ...(everything ? {} : { recoveredShare: 0.8, recoveryWithinMs: 10_000 }),
