@@ -32,7 +32,7 @@ function watchChecks(tracker: SessionTracker, config: Server["config"], verdict:
     if (isUnfinished || checkedAtMs === judgedMs) return isUnfinished;
     judgedMs = checkedAtMs;
 
-    const live = [...tracker.sessions.values()].filter(({ stateName }) => stateName === "live");
+    const live = [...tracker.sessions.values()].filter(({ canExpire }) => canExpire);
     const overdueMs = checkedAtMs - (min(live, ({ deadlineMs }) => deadlineMs) ?? checkedAtMs);
     verdict.require(
       "DeadlinesAreKept",

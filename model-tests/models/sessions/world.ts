@@ -100,7 +100,7 @@ export class World {
     ghost.forgetThePast(this.nowMs);
 
     for (const { owesReport } of punctual) ghost.require("ActivityIsReported", !owesReport);
-    const lives = leader.authority.tracker.sessions.get(SESSION)?.stateName === "live";
+    const lives = leader.authority.tracker.sessions.get(SESSION)?.canExpire;
     if (lives && leader.hasQuorum && leader.hasRoom) ghost.survivesCheck(this.nowMs);
   }
 

@@ -75,6 +75,11 @@ export class TrackedSession implements Expiring {
   get stateName(): (typeof table.states)[number] {
     return table.states[this.state]!;
   }
+
+  /** Whether its state waits for the deadline. */
+  get canExpire(): boolean {
+    return table.timers[this.state] !== undefined;
+  }
 }
 
 type CheckedWrite = Pick<WriteRequest, "sessionId" | "cxid" | "owner" | "appliedZxid">;
@@ -162,7 +167,7 @@ export class SessionTracker {
 
     this.#trace(session, event.type);
     session.state = next;
-    if (table.timers[next] === undefined) this.queue.remove(session);
+    if (!session.canExpire) this.queue.remove(session);
 
     for (const { type } of table.effects(from, column)) {
       if (type === "session.forget") {
