@@ -5,7 +5,6 @@
  */
 
 import type { AnyStateMachine, AnyStateNode, AnyTransitionDefinition } from "xstate";
-import { watchTransitions } from "../src/common/charts/chart-step.ts";
 
 /** How many transitions of the statecharts were taken, and the names of those that were not. */
 export interface Coverage {
@@ -100,30 +99,4 @@ export function addCounts(a: FiredCounts, b: FiredCounts): FiredCounts {
     for (const [key, count] of Object.entries(transitions)) known[key] = (known[key] ?? 0) + count;
   }
   return sum;
-}
-
-/** Counts the transitions of all charts in the process while something runs. */
-export class LiveCoverage {
-  readonly #charts: ReadonlyMap<string, ChartCoverage>;
-
-  constructor(machines: readonly AnyStateMachine[]) {
-    this.#charts = new Map(machines.map((machine) => [machine.id, new ChartCoverage(machine)]));
-  }
-
-  async during<T>(run: () => T | Promise<T>): Promise<T> {
-    const watch = watchTransitions((transitions: readonly AnyTransitionDefinition[]) => {
-      const chart = transitions[0]?.source.machine.id;
-      if (chart !== undefined) this.#charts.get(chart)?.record(transitions);
-    });
-
-    try {
-      return await run();
-    } finally {
-      watch.unsubscribe();
-    }
-  }
-
-  get counts(): FiredCounts {
-    return coverageOf(this.#charts.values()).counts;
-  }
 }

@@ -3,8 +3,6 @@
  * its bounds, named `family/subject`; searches.ts lists them all. It visits every state
  * within the bounds, and checks the model's properties in each.
  */
-import { writeFileSync } from "node:fs";
-import { addCounts, type FiredCounts, LiveCoverage } from "../../harness/chart-coverage.ts";
 import { EVERYTHING, parseShard } from "../../harness/shard.ts";
 import {
   atLeast,
@@ -50,10 +48,6 @@ const command = commandLine(
   .option("--walks <n>", "do random walks instead of a search", integer(1))
   .option("--seed <n>", "seed of the walks", integer(0), 1)
   .option("--steps <n>", "maximum length of a walk", integer(1), 200)
-  .option(
-    "--coverage <file>",
-    'write how often each transition was run: chart → "path EVENT#index" → count',
-  )
   .option("--diagrams <dir>", DIAGRAMS_HELP);
 
 async function main(names: readonly string[], options: OptionsOf<typeof command>): Promise<number> {
@@ -87,23 +81,11 @@ async function main(names: readonly string[], options: OptionsOf<typeof command>
   const limits = options.seconds === undefined ? {} : { maxSeconds: options.seconds };
   const lines: string[] = [];
   let allPassed = true;
-  let counts: FiredCounts = {};
 
-  // Loading all charts takes longer than a short search.
-  const charts =
-    options.coverage === undefined ? [] : (await import("../../spec/charts.ts")).charts;
   for (const search of searches) {
-    const live = new LiveCoverage(charts.map(({ machine }) => machine));
-    const done = await live.during(() => run(search, limits, show));
+    const done = await run(search, limits, show);
     lines.push(done.line);
     allPassed &&= done.asExpected;
-
-    // Models that run their own charts also count hot events.
-    counts = addCounts(counts, { ...live.counts, ...done.counts });
-  }
-
-  if (options.coverage !== undefined) {
-    writeFileSync(options.coverage, `${JSON.stringify(counts, null, 1)}\n`);
   }
 
   print("");
@@ -168,7 +150,6 @@ async function run(search: Search, limits: { maxSeconds?: number }, show: ShowCo
   return {
     line: summaryLine(report, search.name, search.bounds, verdict),
     asExpected,
-    counts: report.coverage?.counts ?? {},
   };
 }
 

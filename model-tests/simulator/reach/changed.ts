@@ -58,7 +58,7 @@ export class ChangedCode {
    */
   constructor(changes: readonly [before: Side, after: Side][], script: string) {
     const transitions = [...new Set(changes.flat().flatMap(transitionsOn))];
-    const oldPlaces = [...changes.flatMap(([before]) => changedPieces(before)), ...transitions];
+    const oldPlaces = changes.flatMap(([before]) => changedPieces(before));
     this.#places = [...changes.flatMap(([, after]) => piecesAtChangedLines(after)), ...transitions];
 
     // The transitions of a chart are found by their names, which is only a guess.
@@ -76,7 +76,7 @@ export class ChangedCode {
 
     const record = readRecord();
     const entries = oldPlaces
-      .filter(({ file }) => [...SURVEYED, "chart"].some((folder) => file.startsWith(folder)))
+      .filter(({ file }) => SURVEYED.some((folder) => file.startsWith(folder)))
       .map(({ file, key }) => record.get(file)?.get(key));
     this.#recordedAims = distinct(entries.map((entry) => entry?.aim ?? []));
     this.#aims = this.#recordedAims;

@@ -2,7 +2,7 @@
  * Why the simulator does not reach some code. unreached.txt lists the places, and
  * `npm run simulate -- --reach` fails for an unreached place in a file without a reason.
  *
- * A key is the beginning of a path, or `chart ID`. The first key that fits a file applies to it.
+ * A key is the beginning of a path. The first key that fits a file applies to it.
  */
 
 /** What is not simulated. Code in these files may be added without being reached. */
@@ -14,7 +14,6 @@ const LEFT_OUT: Readonly<Record<string, string>> = {
   "spec/connection/client-connection": "It belongs to the client, which few runs use.",
   "spec/ensemble/login":
     "Logins between servers are run by the host; the check `security` tests them.",
-  "chart login": "Logins between servers are run by the host; the check `security` tests them.",
   "src/server/auth/": "TLS, SASL and Kerberos are not simulated; the check `security` tests them.",
   "src/server/config/": "A run has a valid zoo.cfg with few of the keys; unit tests try the rest.",
   "src/server/requests/audit.ts": "The audit log is not simulated.",
@@ -219,40 +218,15 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     "No run has TTL nodes that its servers cannot read as such.",
   ],
   "src/server/tree/subtree-sizes.ts": ["No run asks for a missing, hidden or large subtree."],
-  "chart peer": [
-    "Packets that arrive in the few states of a synchronization in which no run has had one.",
-    LATER_EPOCH,
-    PORTS,
-    TIMING,
-  ],
-  "chart election": [TIMING],
-  "chart suspicion": [LATER_EPOCH, TIMING],
-  "chart learner-handler": [BAD_PEER, TIMING],
-  "chart observed-server": [
-    "No follower refuses an observer's inquiry, or leaves it unanswered.",
-    TIMING,
-  ],
-  "chart reconfig": [TIMING],
-  "chart leadership-transfer": [LONG_STOP, TIMING],
-  "chart serving": [TIMING],
-  "chart forwarded-write": ["No sync has reached a read-only server while it was next in line."],
-  "chart server-connection": [
-    MEMORY,
-    "SASL is not simulated, and no connection is silent for ten seconds.",
-    TIMING,
-  ],
-  "chart session": ["The tracker refuses a touch of an ending session without a step.", TIMING],
-  "chart recovery": [OPERATORS, READ_ERRORS],
-  "chart storage": ["No disk is damaged so often that the scrubber gives up.", TIMING],
 };
 
 function lookUp<T>(table: Readonly<Record<string, T>>, file: string): T | undefined {
   return Object.entries(table).find(([beginning]) => file.startsWith(beginning))?.[1];
 }
 
-/** Whether the simulator makes no attempt to reach all of this file or chart. */
+/** Whether the simulator makes no attempt to reach all of this file. */
 export const isLeftOut = (file: string): boolean => lookUp(LEFT_OUT, file) !== undefined;
 
-/** Why places of this file or chart are not reached; undefined if no reason is known. */
+/** Why places of this file are not reached; undefined if no reason is known. */
 export const reasonFor = (file: string): string | undefined =>
   lookUp(LEFT_OUT, file) ?? lookUp(GAPS, file)?.join(" ");

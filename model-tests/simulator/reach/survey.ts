@@ -1,6 +1,7 @@
 /**
  * `npm run simulate -- --reach`: counts what a search executes of spec and src/server. It fails if
  * a place is never reached, unless it is known to be rare, or has a reason (reasons.ts).
+ * The transitions of the charts have their own record, in scripts/diagrams/chart-coverage.
  */
 import { readdirSync, writeFileSync } from "node:fs";
 import { inCheckout } from "../../../harness/checkout.ts";
@@ -24,7 +25,7 @@ const MIN_RECORDED_RUNS = 1000;
 const isSource = (file: string): boolean => /(?<!\.test)\.ts$/.test(file);
 
 export class Survey implements Steering {
-  readonly #build = countingBuild(surveyedFiles(), { withTransitions: true });
+  readonly #build = countingBuild(surveyedFiles(), { withTransitions: false });
   readonly #records: boolean;
   readonly worker = this.#build.worker;
 
@@ -130,13 +131,11 @@ function summaryOf(places: readonly Place[], unreached: readonly Place[], runs: 
     const all = places.filter(has).length;
     return `  ${all - unreached.filter(has).length} of ${all} ${kind}`;
   };
-  const isPiece = ({ line }: Place) => line !== undefined;
 
   return [
     `${runs} runs have reached:`,
-    share("pieces of code", (it) => isPiece(it) && !isLeftOut(it.file)),
-    share("transitions", (it) => !isPiece(it) && !isLeftOut(it.file)),
-    share("pieces and transitions of what is not simulated", (it) => isLeftOut(it.file)),
+    share("pieces of code", (it) => !isLeftOut(it.file)),
+    share("pieces of what is not simulated", (it) => isLeftOut(it.file)),
   ].join("\n");
 }
 
@@ -146,7 +145,7 @@ function listOf(summary: string, unreached: readonly Place[]): string {
     const own = unreached.filter((place) => place.file === file);
     const lines = isLeftOut(file)
       ? [`${own.length} places`]
-      : own.map(({ line, name }) => `${line ?? ""} ${name}`.trim());
+      : own.map(({ line, name }) => `${line} ${name}`);
     const reason = reasonFor(file) ?? "No reason is given.";
     return [`${file}: ${reason}`, ...lines.map((line) => `  ${line}`)].join("\n");
   });

@@ -5,6 +5,8 @@
  */
 
 import { UNTAKEN } from "../../../model-tests/model-based/untaken.ts";
+import { SEEDS_PER_ROUND, scheduleOf } from "../../../model-tests/simulator/generate.ts";
+import { RARE_FAULTS } from "../../../model-tests/simulator/rare-faults.ts";
 import { charts as specCharts } from "../../../spec/charts.ts";
 import { writeJsonFile } from "../../../src/cli/json-files.ts";
 import { formatRow } from "../../../src/cli/table.ts";
@@ -14,8 +16,15 @@ import { SpecPlaces } from "../spec-places.ts";
 import { measure, UNCOVERED_TRANSITIONS } from "./measure.ts";
 import { objectionsTo } from "./objections.ts";
 
-/** The number of simulated runs. */
-const SEEDS = 400;
+const seedsUpTo = (last: number): number[] => Array.from({ length: last }, (_, index) => index + 1);
+
+/** Each of these causes events that an ordinary run has only now and then, so it gets more runs. */
+const RARE = [
+  ...Object.keys(RARE_FAULTS),
+  "visitor",
+  "observer without followers",
+  "with:workload",
+];
 
 function say(line: string): void {
   process.stdout.write(`${line}\n`);
@@ -27,7 +36,11 @@ function say(line: string): void {
  */
 export async function recordCoverage(): Promise<boolean> {
   const charts = await measure({
-    seeds: Array.from({ length: SEEDS }, (_, index) => index + 1),
+    schedules: [
+      ...seedsUpTo(SEEDS_PER_ROUND).map((seed) => scheduleOf(seed)),
+      ...RARE.flatMap((name) => seedsUpTo(20).map((seed) => scheduleOf(seed, { focus: [name] }))),
+    ],
+    seeds: seedsUpTo(60),
     searches: [
       ["zab/crash and break", 60_000],
       ["repair/break", 20_000],
