@@ -15,6 +15,7 @@ import { CLIENT_PORT, memberConfig } from "../../src/testing/ensemble-config.ts"
 import { AutoAdvancingClock } from "../../src/testing/host/auto-advancing-clock.ts";
 import { SimEnsemble } from "../../src/testing/host/sim-ensemble.ts";
 import type { SimServer } from "../../src/testing/host/sim-server.ts";
+import { INNER_COLUMNS, InnerCounts } from "./request-counts.ts";
 
 const DEFAULTS =
   "tickTime=2000\ninitLimit=10\nsyncLimit=5\nzoetrope.suspectAfter=2000\npreAllocSize=1024";
@@ -29,6 +30,9 @@ const COLUMNS = [
 ] as const;
 type Counts = Record<(typeof COLUMNS)[number], number>;
 const SERVER_NAMES = ["follower 1", "follower 2", "leader"];
+
+/** The inner counts are averages over this many requests. */
+const REQUESTS = 100;
 
 const nothing = () => Object.fromEntries(COLUMNS.map((column) => [column, 0])) as Counts;
 
@@ -119,8 +123,34 @@ test("the work of three servers is what work-counts.md says", async () => {
   await steadyWrites(600);
   await count("a second with 100 writes at the leader", 1000, () => steadyWrites(100));
 
+  const innerRows = [["request", "server", ...INNER_COLUMNS]];
+  const paths = Array.from({ length: REQUESTS }, (_, at) => `/node/${at}`);
+  await Promise.all(paths.map((path) => atLeader.create(path)));
+
+  const countInside = async (request: string, send: () => Promise<unknown>[]): Promise<void> => {
+    // This fills the list of committed txns, after which the servers reuse their memory.
+    for (let round = 0; round < 8; round++) await Promise.all(send());
+    const fromMs = Math.ceil(clock.nowMs / 1000) * 1000 + 15;
+    await waitUntil(fromMs);
+
+    using inner = new InnerCounts(sim.servers.map(({ server }) => server!));
+    await Promise.all([...send(), waitUntil(fromMs + 80)]);
+    for (const [at, own] of inner.counts.entries()) {
+      const averages = Object.values(own).map((total) => String(Math.round(total / REQUESTS)));
+      innerRows.push([at === 0 ? request : "", SERVER_NAMES[at]!, ...averages]);
+    }
+  };
+
+  const reads = () => paths.map((path) => atFollower.getData(path));
+  const writes = (zk: ZooKeeper) => paths.map((path) => zk.setData(path, Buffer.alloc(1000)));
+  await countInside("a write at the leader", () => writes(atLeader));
+  await countInside("a write at follower 1", () => writes(atFollower));
+  await countInside("a read at follower 1", reads);
+  await countInside("a waiting read at follower 1", () => [atFollower.sync("/"), ...reads()]);
+
   const page = inCheckout("model-tests/scenarios/work-counts.md");
-  await expect(
-    readFileSync(page, "utf8").replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows)),
-  ).toMatchFileSnapshot(page);
+  const text = readFileSync(page, "utf8")
+    .replace(/^\| work .*\n(\|.*\n)*/m, markdownTable(rows))
+    .replace(/^\| request .*\n(\|.*\n)*/m, markdownTable(innerRows));
+  await expect(text).toMatchFileSnapshot(page);
 });
