@@ -23,7 +23,6 @@ const INNER_NUMBERS = [
   "snapCount",
   "commitLogCount",
   "globalOutstandingLimit",
-  "request_throttle_max_requests",
   "largeRequestThreshold",
 ] as const;
 
