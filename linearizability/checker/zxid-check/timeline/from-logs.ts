@@ -80,11 +80,15 @@ class Resolver {
   run(options: ResolveOptions): Timeline {
     const { localSessions, mayBeTooLong } = options;
     const { operations } = this.#history;
-    const { session, type } = this.#headers;
+    const { session, type, cxid } = this.#headers;
 
     // A local session has no createSession txn, and its close is not a txn either. But the close is
-    // one if the session's upgrade had begun, even if a failover has lost that.
-    const globalSessions = new Set(session.filter((_, row) => isSessionTxn(type[row]!)));
+    // one if the session's upgrade had begun, even if a failover has lost that. A server that
+    // does not know a session closes it too, while its client may still close it at its home.
+    const globalSessions = new Set(
+      session.filter((_, row) => isSessionTxn(type[row]!) && cxid[row] !== REFUSAL_CXID),
+    );
+
     // A server in read-only mode creates local sessions, whatever the setting.
     const readOnly = this.#history.connections.filter(({ state }) => state === "readOnly");
     const ofReadOnly = new Set(readOnly.map((line) => operations.sessions.index(line.session)));
