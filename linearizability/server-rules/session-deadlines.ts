@@ -18,20 +18,31 @@ export function watchDeadlines(server: Server, { verdict }: { readonly verdict: 
   });
 }
 
+/** Calls `observe` once for each check of the deadlines, when no session is due any more. */
+export function afterEachCheck(
+  tracker: SessionTracker,
+  observe: (checkedAtMs: number) => void,
+): void {
+  const mayHaveDue = tracker.mayHaveDue.bind(tracker);
+  let observedMs: number | undefined;
+
+  tracker.mayHaveDue = (checkedAtMs) => {
+    const isUnfinished = mayHaveDue(checkedAtMs);
+    if (isUnfinished || checkedAtMs === observedMs) return isUnfinished;
+
+    observedMs = checkedAtMs;
+    observe(checkedAtMs);
+    return false;
+  };
+}
+
 function watchChecks(tracker: SessionTracker, config: Server["config"], verdict: RuleJudge): void {
   const { serverId, tickTimeMs, syncLimitTicks, maxSessionTimeoutMs } = config;
-  const mayHaveDue = tracker.mayHaveDue.bind(tracker);
-
-  let judgedMs: number | undefined;
 
   // From the last check: the latest time from which a session's timeout was counted.
   let latestStartMs = Number.NEGATIVE_INFINITY;
 
-  tracker.mayHaveDue = (checkedAtMs) => {
-    const isUnfinished = mayHaveDue(checkedAtMs);
-    if (isUnfinished || checkedAtMs === judgedMs) return isUnfinished;
-    judgedMs = checkedAtMs;
-
+  afterEachCheck(tracker, (checkedAtMs) => {
     const live = [...tracker.sessions.values()].filter(({ canExpire }) => canExpire);
     const overdueMs = checkedAtMs - (min(live, ({ deadlineMs }) => deadlineMs) ?? checkedAtMs);
     verdict.require(
@@ -53,6 +64,5 @@ function watchChecks(tracker: SessionTracker, config: Server["config"], verdict:
         deadlineMs - 2 * Math.max(timeoutMs, maxSessionTimeoutMs, tickTimeMs),
     );
     latestStartMs = max(starts) ?? Number.NEGATIVE_INFINITY;
-    return false;
-  };
+  });
 }

@@ -12,6 +12,7 @@ import { PacketType } from "../../src/common/protocol/quorum/quorum-packet.ts";
 import type { Server } from "../../src/server/server.ts";
 import { before } from "../refinement/intercept.ts";
 import type { RuleJudge } from "../server-rules/rules.ts";
+import { afterEachCheck } from "../server-rules/session-deadlines.ts";
 import {
   type Role,
   roleOf,
@@ -81,7 +82,15 @@ export class ExpiryWatch {
       if (!type.startsWith("xstate.after")) return;
 
       this.#noteContacts(server);
-      this.#check(server, id);
+      this.#check(server, id, 0);
+    });
+
+    // A long timeout never runs out in a run, so the deadlines are checked too.
+    afterEachCheck(tracker, (checkedAtMs) => {
+      this.#noteContacts(server);
+      for (const { id, canExpire, deadlineMs } of tracker.sessions.values()) {
+        if (canExpire) this.#check(server, id, Math.max(0, deadlineMs - checkedAtMs));
+      }
     });
   }
 
@@ -105,18 +114,19 @@ export class ExpiryWatch {
     }
   }
 
-  #check(leader: Server, id: SessionId): void {
+  /** @param inMs the time until the leader expires the session, if its client stays silent */
+  #check(leader: Server, id: SessionId, inMs: number): void {
     const { timeoutMs = 0, answers = [] } = this.#sessions.get(id) ?? {};
-    const { nowMs } = this.#clock;
+    const nowMs = this.#clock.nowMs + inMs;
     const heardMs = this.#signs.lastBindingMs(answers, leader);
     const holds = SESSION_HOLDS.ExpiryNotEarly({ nowMs, heardMs, timeoutMs });
 
     this.#verdict.require("ExpiryNotEarly", holds, () => {
       const { server } = answers.find(({ arrivedMs }) => arrivedMs >= heardMs)!;
       return (
-        `s${leader.config.serverId} expires session ${formatSessionId(id)}, whose timeout is ` +
-        `${timeoutMs} ms, only ${Math.floor(nowMs - heardMs)} ms after s${server} got such a ` +
-        "request"
+        `s${leader.config.serverId} ${inMs > 0 ? "would expire" : "expires"} session ` +
+        `${formatSessionId(id)}, whose timeout is ${timeoutMs} ms, only ` +
+        `${Math.floor(nowMs - heardMs)} ms after s${server} got such a request`
       );
     });
   }

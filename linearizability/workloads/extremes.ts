@@ -44,7 +44,11 @@ async function runHolders(context: WorkloadContext, address: string): Promise<vo
   const lives: Promise<void>[] = [];
 
   while (context.running) {
-    const life = { timeoutMs: random.int(...TIMEOUT_TICKS) * TICK_MS, maxLifeMs: MAX_INTERVAL_MS };
+    const life = {
+      timeoutMs: random.int(...TIMEOUT_TICKS) * TICK_MS,
+      maxLifeMs: MAX_INTERVAL_MS,
+      readsLast: random.chance(0.5),
+    };
     if (context.quietServers === null) lives.push(liveAndVanish(context, random, address, life));
     await context.sleep(random.int(1000, MAX_INTERVAL_MS));
   }

@@ -12,6 +12,7 @@ const ROOT = "/vanished";
 const TIMEOUTS_MS = [1000, 1500, 2000];
 
 const MAX_LIFE_MS = 1000;
+const LAST_READ_MS = 200;
 
 /** The least and the most time between two clients of one server. */
 const INTERVAL_MS = [200, 800] as const;
@@ -40,11 +41,19 @@ export const vanishing: Workload = {
   },
 };
 
+interface Life {
+  readonly timeoutMs: number;
+  readonly maxLifeMs: number;
+
+  /** Whether the client reads shortly before it dies. Its timeout must count from that read. */
+  readonly readsLast?: boolean;
+}
+
 export async function liveAndVanish(
   context: WorkloadContext,
   random: Random,
   addresses: string,
-  { timeoutMs, maxLifeMs }: { readonly timeoutMs: number; readonly maxLifeMs: number },
+  { timeoutMs, maxLifeMs, readsLast = false }: Life,
 ): Promise<void> {
   const client = context.open(random, { timeoutMs, addresses });
   const { zk, proc } = client;
@@ -56,6 +65,10 @@ export async function liveAndVanish(
     await zk.create(`${ROOT}/c${proc}`, null, { ephemeral: true });
   });
   await context.sleep(maxLifeMs * random.next() ** 2);
+  if (readsLast && zk.state === "connected") {
+    void attempt(() => zk.exists(ROOT));
+    await context.sleep(LAST_READ_MS);
+  }
   if (!client.alive) return context.close(client);
 
   const closeSockets = client.vanish();

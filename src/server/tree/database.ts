@@ -53,6 +53,8 @@ export interface DatabaseOptions {
 /** The result objects of this many sub-txns are reused. A larger multi allocates the rest. */
 const MAX_REUSED_SUB_RESULTS = threshold("reused results", 1024, 2);
 
+const SLICE_BYTES = threshold("snapshot slice", 2 ** 20, 250);
+
 /** The znode that holds the configuration of the ensemble. */
 export const CONFIG_PATH = "/zookeeper/config";
 const CONFIG_ACL: readonly Acl[] = [{ perms: Perms.READ, scheme: "world", id: "anyone" }];
@@ -90,10 +92,10 @@ export class Database {
   exact = true;
 
   /**
-   * A snapshot pauses after this many bytes, so that txns can be applied. The simulator lowers the
-   * value, so that even its small trees change during a snapshot.
+   * A snapshot pauses after this many bytes, so that txns can be applied. With a lower value, even a
+   * small tree changes during a snapshot.
    */
-  sliceBytes = 2 ** 20;
+  sliceBytes = SLICE_BYTES.value;
 
   readonly #quotas: Quotas;
 
