@@ -81,6 +81,8 @@ export function drawSettings(share: number, random: Random): string[] {
 export function settingsOf(schedule: Schedule, { hasWorkloads = false } = {}): string[] {
   const { tickTimeMs, syncLimitTicks, sessionMs, features, operations, settings = [] } = schedule;
   const isReconfigured = hasReconfigs(operations);
+  const minimum = settings.find((line) => keyOf(line) === "minSessionTimeout")?.split("=")[1];
+  const maximumMs = Math.max(3 * sessionMs, hasWorkloads ? 15_000 : 0, Number(minimum ?? 0));
 
   return [
     ...settings,
@@ -88,7 +90,7 @@ export function settingsOf(schedule: Schedule, { hasWorkloads = false } = {}): s
     `syncLimit=${syncLimitTicks}`,
     `zoetrope.suspectAfter=${Math.max(MIN_SUSPECT_AFTER_MS, tickTimeMs)}`,
     `initLimit=${2 * syncLimitTicks}`,
-    `maxSessionTimeout=${Math.max(3 * sessionMs, hasWorkloads ? 15_000 : 0)}`,
+    `maxSessionTimeout=${maximumMs}`,
     `reconfigEnabled=${isReconfigured}`,
     `standaloneEnabled=${!isReconfigured}`,
     "maxClientCnxns=0",
