@@ -3,9 +3,10 @@
  * order.
  */
 import { expect, test } from "vitest";
-import { makeZxid } from "../../../spec/vocabulary.ts";
+import { makeZxid, type SessionId } from "../../../spec/vocabulary.ts";
 import { ErrorCode } from "../../../src/common/protocol/error-codes.ts";
 import { OpCode } from "../../../src/common/protocol/opcodes.ts";
+import { REFUSAL_CXID } from "../../../src/common/protocol/txn.ts";
 import { historyOf } from "../../history/read-history.ts";
 import { HistoryWriter } from "../self-test/history-writer.ts";
 import { type ClientRequest, create } from "../self-test/requests.ts";
@@ -13,9 +14,13 @@ import { logOf } from "../self-test/txns.ts";
 import { serverLogOf } from "./logs/server-log.ts";
 import { checkByZxids } from "./zxid-check.ts";
 
-function judge(writer: HistoryWriter) {
+function judge(writer: HistoryWriter, { localSessions = false } = {}) {
   const logs = [serverLogOf(1, [logOf(writer.txns)])];
-  const { violations } = checkByZxids(historyOf(writer.end()), { logs, tickTimeMs: 1000 });
+  const { violations } = checkByZxids(historyOf(writer.end()), {
+    logs,
+    tickTimeMs: 1000,
+    localSessions,
+  });
   return violations.map(({ property, anomaly }) => `${property}: ${anomaly}`);
 }
 
@@ -82,4 +87,18 @@ test("a late request that was executed violates the order", () => {
   expect(judge(lateRequest(ErrorCode.NODEEXISTS))).toContain(
     "C2 FIFO client order: writes out of order",
   );
+});
+
+test("a local session is closed without a txn, although another server refuses it", () => {
+  const writer = new HistoryWriter();
+  writer.answer(writer.ask(writer.actor(1), create("/other", "1", "persistent")));
+
+  const local = writer.actor(2);
+  local.session = 0x0200000000000001n as SessionId;
+  const close = writer.ask(local, { op: "closeSession", args: {} });
+  writer.deliver(close, { zxid: writer.last, err: null, res: {} });
+
+  writer.expire(local);
+  writer.txns.push({ ...writer.txns.pop()!, cxid: REFUSAL_CXID });
+  expect(judge(writer, { localSessions: true })).toEqual([]);
 });
