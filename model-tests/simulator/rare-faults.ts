@@ -98,6 +98,8 @@ export const RARE_FAULTS = {
     const isThere = () => leader.process.server?.transfer.chart.state.includes(state) ?? true;
     await cluster.untilOrTimeout(isThere, 20, 0.05);
 
+    // This is a second fault, so the stop need not answer every request.
+    cluster.oracle.disturbed();
     const { id } = random.pick([leader, successor]);
     const links = cluster.network.peerLinks.filter(({ from, to }) => from === id || to === id);
     const heals = links.map(({ forth }) => forth.disturb({ refuse: true }));

@@ -30,11 +30,10 @@ const MODELS = "Only the model checker saves and restores a role.";
 const DAMAGE =
   "Kinds and places of damage that the faults do not hit; the check `storage` tries more.";
 const READ_ERRORS = "The simulated disk fails only writes.";
-const MEMORY = "No run reaches the limits on memory, lists and unread output.";
-const PORTS = "A simulated port can always be opened, and never moves.";
+const MEMORY = "No run really reaches the limits on memory, lists and unread output.";
+const PORTS = "A simulated port never moves, and only the quorum port is ever taken.";
 const NULL_PATHS = "No request has a null path or a frame without a header.";
-const LATER_EPOCH =
-  "No fault leaves a server with a later epoch or history outside for long enough.";
+const LATER_EPOCH = "No fault leaves a server with the history of a later epoch outside.";
 const TIMING = "Orders of events that the generator allows, but that are too rare for this search.";
 const LONG_STOP = "No client stays busy for so long that a stopping server gives up waiting.";
 const SECRETS = "Sessions with zoetrope.sessionSecretFile are not simulated.";
@@ -46,18 +45,15 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "spec/election/election.machine.ts": ["A check of the event's type, which always holds.", TIMING],
   "spec/ensemble/histories.ts": [OPERATORS],
   "spec/ensemble/identity.ts": [APACHE, TIMING],
-  "spec/ensemble/leadership-transfer.machine.ts": [TIMING],
   "spec/ensemble/learner-handler.machine.ts": [BAD_PEER],
   "spec/ensemble/lineage.ts": [OPERATORS, TOOLS],
-  "spec/ensemble/session-secret.ts": [TIMING],
-  "spec/peer/leading.states.ts": [LATER_EPOCH],
+  "spec/ensemble/witnesses.ts": [OPERATORS],
   "spec/peer/learner.states.ts": ["NEWLEADER has always arrived before the log was truncated."],
   "spec/peer/peer.machine.ts": ["A check of the event's type, which always holds."],
   "spec/storage/recovery-setup.ts": [OPERATORS, READ_ERRORS],
   "spec/storage/recovery.machine.ts": [OPERATORS, READ_ERRORS],
   "spec/storage/storage.machine.ts": ["No disk is damaged so often that the scrubber gives up."],
   "spec/suspicion/cluster-view.ts": [LATER_EPOCH],
-  "spec/suspicion/suspicion.machine.ts": [LATER_EPOCH],
   "src/server/admin/": [
     "Unknown or disabled commands, unusual characters, and probes during rare troubles.",
   ],
@@ -72,7 +68,6 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/persistence/epoch-metadata.ts": [DAMAGE, TIMING],
   "src/server/persistence/epoch-store.ts": [DEFENSIVE],
   "src/server/persistence/file-names.ts": ["Only the real host calls this."],
-  "src/server/persistence/history-end.ts": [OPERATORS],
   "src/server/persistence/job.ts": [DEFENSIVE],
   "src/server/persistence/log/": [DAMAGE, DEFENSIVE, READ_ERRORS, TIMING],
   "src/server/persistence/new-history.ts": ["Every restore has a valid epoch."],
@@ -115,7 +110,6 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/replication/learner/": [MODELS, BAD_PEER, APACHE],
   "src/server/replication/membership/address-book.ts": [BAD_PEER],
   "src/server/replication/membership/ensemble-identity.ts": [APACHE],
-  "src/server/replication/membership/ensemble-secret.ts": [APACHE, TIMING],
   "src/server/replication/membership/": [
     MODELS,
     BAD_PEER,
@@ -135,6 +129,12 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   "src/server/replication/services/role-services.ts": ["A default that a real server replaces."],
   "src/server/replication/failure-detection/suspicion-effects.ts": [LATER_EPOCH],
   "src/server/replication/failure-detection/disk-watch.ts": [MEMORY],
+  "src/server/replication/failure-detection/link-watch.ts": [
+    "No synchronization stalls for long while heartbeats pass; the check `scenarios` causes that.",
+  ],
+  "src/server/replication/failure-detection/suspicion.ts": [TIMING],
+  "src/server/replication/links/packet-link.ts": ["A search writes no trace."],
+  "src/server/persistence/verify-file.ts": [TOOLS],
   "src/server/requests/client-service.ts": [
     MEMORY,
     LONG_STOP,
@@ -181,6 +181,11 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
   ],
   "src/server/server-view.ts": [TOOLS, TIMING],
   "src/server/server.ts": [PORTS, AUDIT, DEFENSIVE],
+  "src/server/sessions/apache-peers.ts": [APACHE],
+  "src/server/sessions/authority.ts": [OPERATORS, DEFENSIVE],
+  "src/server/sessions/gate.ts": [TIMING],
+  "src/server/sessions/leases.ts": [TIMING],
+  "src/server/sessions/local-sessions.ts": [DEFENSIVE],
   "src/server/sessions/session-ids.ts": [SECRETS],
   "src/server/sessions/session-tracker.ts": [DEFENSIVE],
   "src/server/tree/acl/": [
