@@ -14,7 +14,7 @@ export const INNER_COLUMNS = [
 ] as const;
 type Column = (typeof INNER_COLUMNS)[number];
 
-// biome-ignore lint/suspicious/noExplicitAny: stands for the parameters and the result of any method
+// biome-ignore lint/suspicious/noExplicitAny: stands for the signature of any method
 type Amount = (args: any[], result: any) => number;
 
 /** Disposing of it restores the functions. */

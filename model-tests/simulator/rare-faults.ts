@@ -94,8 +94,11 @@ export const RARE_FAULTS = {
     const successor = orderTransfer(context);
     const stopped = random.chance(0.5) ? leader.stop() : null;
 
-    const state = random.pick(["paused", "awaitingVote"]);
-    const isThere = () => leader.process.server?.transfer.chart.state.includes(state) ?? true;
+    const state = random.pick([
+      "running.transfer.paused",
+      "running.transfer.paused.awaitingVote",
+    ] as const);
+    const isThere = () => leader.process.server?.transfer.chart.matches(state) ?? true;
     await cluster.untilOrTimeout(isThere, 20, 0.05);
 
     // This is a second fault, so the stop need not answer every request.

@@ -97,7 +97,7 @@ export async function visit(context: OperationContext): Promise<void> {
   await routes.close();
 }
 
-/** Repeats a sync until it succeeds. Returns the last error if the client or the time ends first. */
+/** Repeats a sync until it succeeds. Returns the last error if the client or the time ends. */
 async function errorOfSync(
   zk: ZooKeeper,
   untilMs: number,

@@ -1,4 +1,4 @@
-/** A connection of the floor. It finds the frames in its input, and sends its output once a turn. */
+/** A connection of the floor. It splits its input into frames, and gathers its output. */
 import type { Socket } from "node:net";
 
 export const LENGTH_BYTES = 4;

@@ -147,7 +147,7 @@ const GAPS: Readonly<Record<string, readonly string[]>> = {
     MEMORY,
     LONG_STOP,
     SECRETS,
-    "SASL is not simulated, and no connection is silent for ten seconds.",
+    "No SASL login succeeds.",
     DEFENSIVE,
     TIMING,
   ],

@@ -92,8 +92,8 @@ export class Database {
   exact = true;
 
   /**
-   * A snapshot pauses after this many bytes, so that txns can be applied. With a lower value, even a
-   * small tree changes during a snapshot.
+   * A snapshot pauses after this many bytes, so that txns can be applied. With a lower value, even
+   * a small tree changes during a snapshot.
    */
   sliceBytes = SLICE_BYTES.value;
 
