@@ -89,7 +89,8 @@ export class ExpiryWatch {
     afterEachCheck(tracker, (checkedAtMs) => {
       this.#noteContacts(server);
       for (const { id, canExpire, deadlineMs } of tracker.sessions.values()) {
-        if (canExpire) this.#check(server, id, Math.max(0, deadlineMs - checkedAtMs));
+        const inMs = deadlineMs - checkedAtMs;
+        if (canExpire && inMs > 0) this.#check(server, id, inMs);
       }
     });
   }
@@ -118,7 +119,11 @@ export class ExpiryWatch {
   #check(leader: Server, id: SessionId, inMs: number): void {
     const { timeoutMs = 0, answers = [] } = this.#sessions.get(id) ?? {};
     const nowMs = this.#clock.nowMs + inMs;
-    const heardMs = this.#signs.lastBindingMs(answers, leader);
+
+    // A deadline may still be raised for the answers of an earlier epoch, when their server joins.
+    const { currentEpoch } = leader.member.peer.context;
+    const known = inMs > 0 ? answers.filter(({ epoch }) => epoch === currentEpoch) : answers;
+    const heardMs = this.#signs.lastBindingMs(known, leader);
     const holds = SESSION_HOLDS.ExpiryNotEarly({ nowMs, heardMs, timeoutMs });
 
     this.#verdict.require("ExpiryNotEarly", holds, () => {
