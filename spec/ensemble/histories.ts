@@ -140,6 +140,28 @@ export function mayKeepHistory(
 }
 
 /**
+ * Whether an observer master must catch up before it synchronizes an observer, which has txns of
+ * their common leader that the master has not applied. They may be committed, and in a snapshot.
+ * @param learner has only its last period; Apache's observers name none
+ */
+export function lagsBehind(
+  master: Lineage,
+  epoch: Epoch,
+  learner: Lineage,
+  learnerZxid: Zxid,
+): boolean {
+  const ownZxid = lastZxidOf(master);
+  if (learnerZxid <= ownZxid || epochOf(learnerZxid) !== epoch) return false;
+
+  // The start of an epoch is no txn.
+  if (counterOf(learnerZxid) === 0) return false;
+
+  // With another history, the observer would wait in vain, and not be told why.
+  const canCompare = epochOf(ownZxid) === epoch && learner.periods.length > 0;
+  return !canCompare || mayKeepHistory("TRUNC", master, learner, "unknown");
+}
+
+/**
  * Whether the leader must turn away one of Apache's learners, which gives up any history when it is
  * told to. Its last zxid can show in two ways that this ensemble has started without it.
  * @param lastProposed the last zxid of the leader's epoch so far; null at an observer master

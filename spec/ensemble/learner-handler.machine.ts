@@ -221,7 +221,8 @@ const rootState = handlerSetup.createStateConfig({
     awaitingSynchronization: {
       description:
         "Waiting until a quorum has accepted the epoch. " +
-        "Then the leader's history is the epoch's initial history.",
+        "Then the leader's history is the epoch's initial history. " +
+        "An observer master waits here until it has applied the observer's last txn.",
       tags: "handshake",
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
       always: { guard: "quorumAcceptedEpoch", target: "sendingHistory" },

@@ -290,10 +290,6 @@ export abstract class LearnerMaster<Services extends RoleServices = RoleServices
         if (learnerZxid <= 0) return true;
         if (lastZxidOf(theirs) !== learnerZxid) return false;
 
-        // An observer that is ahead of its master may have committed txns only in its one
-        // snapshot. A TRUNC would remove that, and leave it with files that it cannot load.
-        if (plan === "TRUNC" && this.mayLag) return false;
-
         const own = history.lineage;
         const idIfLast = learnerZxid === lastZxidOf(own) ? own.lastTxnId : null;
         finding = findingOf(entry ? txnIdOfEntry(entry) : idIfLast, theirs.lastTxnId);

@@ -7,6 +7,7 @@
  * The leader sees one connection for the follower and all its observers. So this class remembers
  * who has asked each question, and passes the leader's answer to that server.
  */
+import { lagsBehind } from "../../../../spec/ensemble/histories.ts";
 import type { SessionId, Zxid } from "../../../../spec/vocabulary.ts";
 import type { HotFunctions } from "../../../common/charts/hot-handlers.ts";
 import { OpCode } from "../../../common/protocol/opcodes.ts";
@@ -41,6 +42,9 @@ export class ObserverMaster extends LearnerMaster {
 
   /** The observers that get each new txn; an array, since it is iterated for each txn. */
   #forwarded: readonly LearnerHandler[] = [];
+
+  /** The observers that have txns which this server has not applied yet. */
+  readonly #ahead = new Set<LearnerHandler>();
 
   /**
    * Who asked the leader for each sync that is under way; null: this server. The leader answers
@@ -78,10 +82,10 @@ export class ObserverMaster extends LearnerMaster {
     this.checkLearners(() => false);
   }
 
-  /** The epoch is established, so an observer need not wait for anything. */
+  /** The epoch is established, so an observer waits only if this server is behind it. */
   readonly progress = {
     epochAnnounced: this.chart.context.newEpoch,
-    synchronizing: true,
+    synchronizing: false,
     serving: true,
   };
 
@@ -114,13 +118,31 @@ export class ObserverMaster extends LearnerMaster {
     }
   }
 
-  // Observers count for no quorum, so their progress is of no interest.
+  // Observers count for no quorum, so these steps are of no interest.
   joined(): void {}
-  epochAcked(): void {}
   newLeaderAcked(): void {}
+
+  epochAcked(handler: LearnerHandler): void {
+    this.#ahead.add(handler);
+    this.#synchronizeReached();
+  }
+
+  /** Begins to synchronize the waiting observers whose last txns this server has applied. */
+  #synchronizeReached(): void {
+    const { lineage } = this.services.history;
+
+    for (const handler of this.#ahead) {
+      const { learnerZxid } = handler.chart.context;
+      if (lagsBehind(lineage, this.progress.epochAnnounced, handler.lineage, learnerZxid)) continue;
+
+      this.#ahead.delete(handler);
+      handler.chart.send({ type: "SYNCHRONIZE" });
+    }
+  }
 
   override left(handler: LearnerHandler, reason: string): void {
     super.left(handler, reason);
+    this.#ahead.delete(handler);
     this.#forwarded = this.#forwarded.filter((other) => other !== handler);
   }
 
@@ -144,6 +166,8 @@ export class ObserverMaster extends LearnerMaster {
     } else {
       for (const handler of this.#forwarded) handler.send(PacketType.INFORM, zxid, entry);
     }
+
+    if (this.#ahead.size > 0) this.#synchronizeReached();
   }
 
   /** A reconfig has its own packet, which also names the leader under the new configuration. */
