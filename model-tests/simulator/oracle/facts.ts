@@ -153,7 +153,7 @@ export class Session {
   /** Whether the client has sent closeSession. */
   isGivenUp = false;
 
-  /** The zxid of the last committed move of the session to a new connection. */
+  /** The zxid of the last proposed move of the session to a new connection. */
   movedAt = 0;
 
   /** The zxid of the committed upgrade of the session, if it was local. */

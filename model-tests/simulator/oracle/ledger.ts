@@ -128,7 +128,11 @@ export class Ledger {
       ? { ...this.#judgeLeaderTxn(txn, previous, proposer), calls: [] }
       : this.#judgeClientTxn(txn, previous, proposer);
 
-    if (cxid === MOVE_CXID) this.#facts.session(sessionId).moves++;
+    if (cxid === MOVE_CXID) {
+      const session = this.#facts.session(sessionId);
+      session.moves++;
+      session.movedAt = txn.zxid;
+    }
 
     // A session that was resumed while it was local has moved without a txn.
     if (type === OpCode.createSession) {
@@ -230,7 +234,6 @@ export class Ledger {
       );
     }
 
-    if (cxid === MOVE_CXID) session.movedAt = zxid;
     if (body.type === OpCode.createSession && this.#facts.config.localSessionsEnabled) {
       session.upgradedAt = zxid;
     }
