@@ -39,7 +39,7 @@ interface PreVote {
   /** When an Apache server in its place would have given up that leader, at the earliest. */
   readonly apacheWaitsUntilMs: number;
 
-  /** The roles in which that server has served in later epochs. */
+  /** The roles in which that server has served in later epochs, until that time. */
   readonly laterRoles: Set<Role>;
 }
 
@@ -90,7 +90,10 @@ export class SignsOfLife {
     if (role !== null) {
       this.#latestEpoch = Math.max(this.#latestEpoch, epoch);
       for (const preVote of this.#preVotes) {
-        if (preVote.server === server && preVote.epoch < epoch) preVote.laterRoles.add(role);
+        // A server that joins only afterwards cannot make its leader wait for what is past.
+        const isInTime = this.#run.clock.nowMs <= preVote.apacheWaitsUntilMs;
+        const isLaterRole = preVote.server === server && preVote.epoch < epoch;
+        if (isLaterRole && isInTime) preVote.laterRoles.add(role);
       }
     }
 
