@@ -261,7 +261,7 @@ export class CommitMark {
 
   /**
    * Removes the mark if it is beyond `zxid`. To be run before the log is cut there, which can
-   * happen to an observer: a follower that serves it in place of the leader may lag behind it.
+   * happen to an observer if its observer master is Apache's, and lags behind it.
    */
   *lowerTo(zxid: Zxid): Job {
     if (this.zxid <= zxid) return;
