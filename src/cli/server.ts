@@ -1,4 +1,5 @@
 /** `zoetrope server [-Dzookeeper.KEY=VALUE …] CONFIG`: runs one server in this process. */
+import { setFlagsFromString } from "node:v8";
 import { jvmFlagsFor } from "../host/config/jvm-flags.ts";
 import { loadConfig, startFailure } from "../host/config/load-config.ts";
 import { createProcessLogger, formatLogMessage, processLogFormat } from "../host/logging/logger.ts";
@@ -32,6 +33,10 @@ export const serverCommand = runnable(command, (file, { D = [] }) => serve(file,
  * could not start or its disk failed, 2 for a violated assertion
  */
 async function serve(file: string, flags: readonly string[]): Promise<number> {
+  // After a minute without writes, V8 would discard their code and its type feedback. The flag is
+  // set here because on the command line, a V8 that does not know it would refuse to start.
+  setFlagsFromString("--no-flush-bytecode");
+
   const logger = createProcessLogger();
 
   // A signal may arrive during the start, which can wait for the lock of a directory.
