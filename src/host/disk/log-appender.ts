@@ -133,13 +133,12 @@ class CachedAppender implements LogAppender {
 }
 
 /**
- * When a single small write needs a new block, this many bytes of zeros are written after it. The
- * following writes then find their blocks allocated, and the file system need not update its
- * journal before they are durable. Larger groups do not do this, since it would double the amount
- * of data.
+ * When a small group needs a new block, this many bytes of zeros are written after it. The
+ * following groups then find their blocks allocated, and the file system need not update its
+ * metadata before they are durable. For larger groups, the zeros would cost more than that saves.
  */
 const ALLOCATE_AHEAD_BYTES = 256 * 1024;
-const MAX_SMALL_GROUP_BYTES = BLOCK_BYTES;
+const MAX_SMALL_GROUP_BYTES = ALLOCATE_AHEAD_BYTES / 4;
 
 /** Returns null if the file cannot be written without the page cache. */
 async function openDirect({ path, handle, end, size }: LogFile): Promise<LogAppender | null> {
