@@ -14,6 +14,7 @@ import {
   APACHE,
   APACHE_TUNED,
   type BenchResult,
+  FLOOR,
   type LoadMeasurement,
   type Measurement,
   OURS,
@@ -143,8 +144,8 @@ export function publishedTables(result: BenchResult) {
     "docs/evidence/benchmarks.md": [
       `${run}\n`,
       markdownTable([
-        [...HEAD, "range of the rounds"],
-        ...compared.map(({ cells, range }) => [...cells, range]),
+        [...HEAD, "range of the rounds", "the floor"],
+        ...compared.map(({ cells, range, floor }) => [...cells, range, floor]),
       ]),
       CAPTION,
       "These were the rates during the warm-ups, and afterwards. The systems warm up at different",
@@ -192,11 +193,13 @@ function compare({ what, unit, read }: Row, all: readonly Measurement[]) {
   const leads = ours.map((value, round) => merit(value) / merit(best[round] ?? Number.NaN));
   const extremes = [Math.min(...leads), Math.max(...leads)].map((it) => it.toFixed(2));
 
-  const shown = [ours, ...apaches].map((values) => inUnit(significant(median(values)), unit));
+  const show = (values: number[]): string => inUnit(significant(median(values)), unit);
+  const floor = read(all, FLOOR);
   return {
     lead,
-    cells: [what, ...shown, leadText(lead, leads)],
+    cells: [what, ...[ours, ...apaches].map(show), leadText(lead, leads)],
     range: leads.length > 1 ? extremes.join(" to ") : "",
+    floor: floor.length > 0 ? show(floor) : "",
   };
 }
 
