@@ -25,8 +25,9 @@ const JUMP_BYTES = 2 * ZXID_BYTES;
 const MAX_FILE_BYTES = HEADER_BYTES + 1000 * JUMP_BYTES;
 
 /**
- * Adds the ends of epochs to the lineage of a history that was loaded from this snapshot. A file
- * that is corrupt, or belongs to another snapshot, adds nothing.
+ * Adds the ends of epochs to the lineage of a history that was loaded from this snapshot. The file
+ * may name another one, because it was written after its snapshot. It applies to all snapshots of
+ * that epoch, and adds nothing to others, or if it is corrupt.
  */
 export function* withEpochEnds(disk: DiskClient, lineage: Lineage, snapshot: Zxid): Job<Lineage> {
   const content = yield* readOrEmpty(disk, "snap", EPOCH_ENDS_FILE, MAX_FILE_BYTES);
@@ -37,7 +38,8 @@ export function* withEpochEnds(disk: DiskClient, lineage: Lineage, snapshot: Zxi
   const zxidAt = (at: number): Zxid => Number(bytes.readBigInt64BE(at)) as Zxid;
 
   const checksum = adler32(ADLER_START, bytes, LENGTH_AT, bytes.length) >>> 0;
-  if (bytes.readUInt32BE(0) !== checksum || zxidAt(SNAPSHOT_ZXID_AT) !== snapshot) return lineage;
+  if (bytes.readUInt32BE(0) !== checksum) return lineage;
+  if (epochOf(zxidAt(SNAPSHOT_ZXID_AT)) !== epochOf(snapshot)) return lineage;
 
   let refined = lineage;
   for (let at = HEADER_BYTES; at + JUMP_BYTES <= bytes.length; at += JUMP_BYTES) {
