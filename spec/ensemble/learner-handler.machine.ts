@@ -220,9 +220,8 @@ const rootState = handlerSetup.createStateConfig({
 
     awaitingSynchronization: {
       description:
-        "Waiting until a quorum has accepted the epoch. " +
-        "Then the leader's history is the epoch's initial history. " +
-        "An observer master waits here until it has applied the observer's last txn.",
+        "Waiting until a quorum has accepted the epoch, which begins with the leader's history. " +
+        "An observer master waits until it has applied the observer's last txn.",
       tags: "handshake",
       meta: inZab("step ℓ.1.2", "Leader.waitForEpochAck"),
       always: { guard: "quorumAcceptedEpoch", target: "sendingHistory" },
