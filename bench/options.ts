@@ -156,7 +156,7 @@ export const command = commandLine(
         "each system. read-heavy: only its curves of throughput and latency. large: the " +
         "figures of the sizing guide, with millions of znodes and watches. wide: each kind of " +
         "request on small and large inputs, beside the tuned Apache, sorted by the worst " +
-        "ratio, 30 minutes",
+        "ratio, 45 minutes",
     ).choices(SETS),
   )
   .option("--seed <n>", "with --set wide: repeats the sizes of an earlier survey", integer(0))
