@@ -26,8 +26,8 @@ const MAX_FILE_BYTES = HEADER_BYTES + 1000 * JUMP_BYTES;
 
 /**
  * Adds the ends of epochs to the lineage of a history that was loaded from this snapshot. The file
- * may name another one, because it was written after its snapshot. It applies to all snapshots of
- * that epoch, and adds nothing to others, or if it is corrupt.
+ * was written after each snapshot, so after a stop it may name an earlier one. It holds for all
+ * snapshots of the same epoch. A file from another epoch, or a corrupt one, adds nothing.
  */
 export function* withEpochEnds(disk: DiskClient, lineage: Lineage, snapshot: Zxid): Job<Lineage> {
   const content = yield* readOrEmpty(disk, "snap", EPOCH_ENDS_FILE, MAX_FILE_BYTES);
