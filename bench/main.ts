@@ -1,13 +1,13 @@
 /**
  * `npm run bench`, which has these modes:
  * - compare (the default): is the working tree slower than before the change?
- * - record: adds a commit to the history, whose newest commit is the baseline.
  * - measure: prints tables of throughput and latency, also beside Apache ZooKeeper.
  * - connect: puts load on servers that are already running.
  * - publish: writes a result into the documentation.
  */
+import { IS_PACKAGE } from "../harness/checkout.ts";
 import { runTool, UsageError } from "../src/cli/command-line.ts";
-import { compareRevisions, recordRevision } from "./comparison/command.ts";
+import { compareRevisions } from "./comparison/command.ts";
 import { measure } from "./measure.ts";
 import { benchOptions, command } from "./options.ts";
 import { publish } from "./report/publish.ts";
@@ -27,13 +27,18 @@ await runTool(command, (given) => {
   // This mode handles an interruption itself, because it must first remove its znodes.
   if (options.kind === "connect") return measureRunning(options, interrupted.signal);
 
+  if (IS_PACKAGE) {
+    throw new UsageError(
+      "Name your servers with --connect. To compare commits, or to start servers, the bench needs " +
+        "a clone of Zoetrope's repository: run npm ci there, and then npm run bench.",
+    );
+  }
+
   // A normal exit runs the exit handlers, which stop the servers and remove their files.
   interrupted.signal.addEventListener("abort", () => process.exit(INTERRUPTED));
   switch (options.kind) {
     case "compare":
       return compareRevisions(options).catch(asNoResult);
-    case "record":
-      return recordRevision(options).catch(asNoResult);
     case "measure":
       return measure(options);
     case "publish":

@@ -3,7 +3,6 @@
  * sockets, and reports the results as tables, JSON and a page. With `--peer`, Apache ZooKeeper gets
  * the same load, as it comes and tuned, and so does the floor.
  */
-import { writeFileSync } from "node:fs";
 import { systemOf } from "../harness/processes/system.ts";
 import { UsageError } from "../src/cli/command-line.ts";
 import { writeJsonFile } from "../src/cli/json-files.ts";
@@ -11,8 +10,10 @@ import { HAS_USAGE, NO_USAGE } from "./load/process-usage.ts";
 import type { MeasureOptions } from "./options.ts";
 import { CHECKOUT, resultFile } from "./paths.ts";
 import { hottestFunctions } from "./profile/hottest.ts";
+import { writeBeside } from "./report/files.ts";
 import { clock, Progress } from "./report/progress.ts";
 import { rankedTable, resultTables } from "./report/table.ts";
+import { mediansOf } from "./report/trackers.ts";
 import { APACHE_TUNED, BenchResult, OURS, thisMachine } from "./results.ts";
 import { estimateSeconds, generatorNote, runAll } from "./run.ts";
 import { type Scenario, scenariosOf, selectScenarios } from "./scenarios.ts";
@@ -75,10 +76,8 @@ export async function writeResult(
 ): Promise<void> {
   writeJsonFile(BenchResult, out, result, 1);
 
-  const html = out.replace(/(\.json)?$/, ".html");
   const { resultPage } = await import("./report/page.tsx");
-  writeFileSync(html, resultPage({ ...result, scenarios }));
-  say(`\nWritten: ${out}\n         ${html}`);
+  writeBeside(out, resultPage({ ...result, scenarios }), mediansOf(result.measurements));
 }
 
 /** Our system, followed by those that `--peer` asks for, if any. */

@@ -3,6 +3,7 @@
 import { randomInt } from "node:crypto";
 import { Option } from "@commander-js/extra-typings";
 import { peerOption } from "../harness/processes/system.ts";
+import { prefixOf } from "../harness/tools.ts";
 import {
   commaList,
   commandLine,
@@ -13,6 +14,7 @@ import {
 } from "../src/cli/command-line.ts";
 import { MINUTES } from "./comparison/compare.ts";
 import { HEADLINE_LOADS, LOAD_NAMES, type LoadName } from "./comparison/loads.ts";
+import { HISTORY } from "./paths.ts";
 import { LATENCY_LOAD, RUN_SECONDS, SETS, type SetName } from "./scenarios.ts";
 import { SLOWDOWN_NAMES, type SlowdownName } from "./slowdowns/catalogue.ts";
 
@@ -25,22 +27,15 @@ export interface CompareOptions {
 
   readonly loads: readonly LoadName[];
   readonly minutes: number;
+
+  /** The folder with the earlier runs. */
+  readonly history: string;
+
+  readonly failsUndecided: boolean;
   readonly out: string | null;
   readonly dataDir: string | null;
   readonly serverBuild: string | null;
   readonly slowdown: SlowdownName | null;
-}
-
-/** Measures a commit and adds it to the recorded ones. */
-export interface RecordOptions {
-  readonly kind: "record";
-  readonly revision: string;
-
-  /** Why the commit may be worse than the reference; "" if it must not. */
-  readonly reason: string;
-
-  readonly minutes: number;
-  readonly dataDir: string | null;
 }
 
 /** Prints tables of the speeds of one or more systems. */
@@ -90,7 +85,6 @@ export interface ConnectOptions
 export type BenchOptions =
   | CompareOptions
   | ConnectOptions
-  | RecordOptions
   | MeasureOptions
   | { readonly kind: "publish"; readonly file: string };
 
@@ -105,17 +99,18 @@ const ROUNDS = 5;
 const MAX_SEED = 1_000_000;
 
 export const command = commandLine(
-  "npm run bench --",
+  prefixOf("bench"),
   `Without options: shows whether your change made the throughput, latency or round trip of a
   read-heavy load worse. Changed files are compared with HEAD, a branch with the commit at
-  which it left main, and an unchanged main with the last recorded commit. That commit is built, and
-  its servers alternate with those of the working tree. Takes up to five minutes, and needs an
-  otherwise idle machine. If something is slower, both are then profiled to show the cause.
+  which it left main, and an unchanged main with a recent commit. That commit is built, and its
+  servers alternate with those of the working tree. Takes up to five minutes, and needs an
+  otherwise idle machine. If something is slower, both are then profiled to show the cause. The
+  run is added to a history, which its page shows.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
   undecided result is not a failure.`,
 )
-  .option("--out <file>", "file for the results as JSON; the page is written next to it")
+  .option("--out <file>", "file for the results as JSON; the others are written next to it")
   .option("--data <dir>", "directory for the servers' data")
   .option("--server-build <dir>", "run Zoetrope servers from the sources in this checkout")
   .addOption(
@@ -142,12 +137,15 @@ export const command = commandLine(
   )
   .addOption(
     new Option(
-      "--record [revision]",
-      "measure HEAD or this commit against the fixed reference, and add it to the history in " +
-        "bench/baseline.json. An unchanged main is compared with the newest commit there",
-    ).conflicts([...MEASURING, "against", "loads", "out", "serverBuild", "plantedSlowdown"]),
+      "--fail-undecided",
+      "exit with 3 if a headline is undecided, and with 2 if there is nothing to compare with",
+    ).conflicts(MEASURING),
   )
-  .option("--reason <text>", "with --record: why the commit may be worse than the reference")
+  .addOption(
+    new Option("--history <dir>", "the earlier runs, to which this one is added")
+      .default(HISTORY, "runs/bench/history")
+      .conflicts(MEASURING),
+  )
   .optionsGroup("To measure speed, with tables and a page with plots:")
   .addOption(
     new Option(
@@ -207,21 +205,17 @@ export function benchOptions(given: OptionsOf<typeof command>): BenchOptions {
 
   const { out = null, data: dataDir = null, serverBuild = null } = given;
 
-  if (given.record !== undefined) {
-    return {
-      kind: "record",
-      revision: given.record === true ? "HEAD" : given.record,
-      reason: given.reason?.trim() ?? "",
-      minutes: given.minutes,
-      dataDir,
-    };
-  }
-  if (given.reason !== undefined) throw new UsageError("--reason needs --record.");
-
   const common = { out, dataDir, serverBuild, slowdown: given.plantedSlowdown ?? null };
   if (!MEASURING.some((name) => name in given)) {
-    const { against = null, loads = HEADLINE_LOADS, minutes } = given;
-    return { kind: "compare", against, loads: [...new Set(loads)], minutes, ...common };
+    return {
+      kind: "compare",
+      against: given.against ?? null,
+      loads: [...new Set(given.loads ?? HEADLINE_LOADS)],
+      minutes: given.minutes,
+      history: given.history,
+      failsUndecided: given.failUndecided ?? false,
+      ...common,
+    };
   }
 
   const { profile = false, tls = false, only = [] } = given;

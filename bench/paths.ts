@@ -1,13 +1,13 @@
-/** Where `npm run bench` reads its baseline, and keeps its results and the revisions it builds. */
+/** Where `npm run bench` keeps its results, its history and the revisions it builds. */
 import { mkdirSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { inCheckout } from "../harness/checkout.ts";
+import { IS_PACKAGE, inCheckout } from "../harness/checkout.ts";
 
 export const CHECKOUT = inCheckout(".");
-const RESULTS = join(CHECKOUT, "runs", "bench");
+const RESULTS = join(IS_PACKAGE ? process.cwd() : CHECKOUT, "runs", "bench");
 
-/** The recorded commits, and the reference beside which they were measured. */
-export const BASELINE = join(CHECKOUT, "bench", "baseline.json");
+/** The earlier runs (history/history.ts). */
+export const HISTORY = join(RESULTS, "history");
 
 /** Other revisions, each checked out and built in its own folder. */
 export const REVISIONS = join(RESULTS, "revisions");

@@ -1,13 +1,12 @@
 /**
- * The schemas of the files that `npm run bench` writes: results, comparisons and the baseline.
+ * The schemas of the files that `npm run bench` writes: results and comparisons.
  *
  * A scenario is either a steady load or an event, such as a start or a failover. A system is a kind
  * of servers, such as Zoetrope or Apache ZooKeeper. A figure is one named number.
  */
-import { cpus, release } from "node:os";
+import { availableParallelism, cpus, release } from "node:os";
 import * as S from "effect/Schema";
 import { transform } from "effect/SchemaTransformation";
-import { pick } from "effect/Struct";
 
 // The names of the systems in a run beside Apache ZooKeeper.
 export const OURS = "zoetrope";
@@ -28,7 +27,7 @@ const Quantity = S.NullOr(S.Number).pipe(
   ),
 );
 
-const Machine = S.Struct({
+export const Machine = S.Struct({
   cpu: S.String,
   cores: S.Int,
   kernel: S.String,
@@ -39,7 +38,7 @@ export type Machine = typeof Machine.Type;
 export function thisMachine(): Machine {
   return {
     cpu: cpus()[0]?.model ?? "unknown",
-    cores: cpus().length,
+    cores: availableParallelism(),
     kernel: release(),
     node: process.version,
   };
@@ -108,8 +107,8 @@ export type LoadMeasurement = typeof LoadMeasurement.Type;
 const Unit = S.Literals(["ms", "µs", "s", "bytes", "/s", "×", ""]);
 export type Unit = typeof Unit.Type;
 
-/** A named result of an event. */
-const Figure = S.Struct({
+/** A named result, such as that of an event. */
+export const Figure = S.Struct({
   name: S.String,
   value: Quantity,
   unit: Unit,
@@ -171,7 +170,7 @@ const Verdict = S.Literals(["worse", "better", "not-worse", "undecided"]);
 export type Verdict = typeof Verdict.Type;
 
 /** One figure, measured on two revisions (comparison/figures.ts). */
-const Change = S.Struct({
+export const Change = S.Struct({
   name: S.String,
   group: S.String,
   unit: Unit,
@@ -246,28 +245,3 @@ export const Comparison = S.Struct({
   cause: S.NullOr(Cause),
 });
 export type Comparison = typeof Comparison.Type;
-
-/** A commit that was measured with `--record`. */
-const RecordedCommit = S.Struct({
-  /** The full hash. */
-  revision: S.String,
-  committed: S.String,
-  machine: Machine,
-
-  /** Its figures beside those of the reference. */
-  changes: S.Array(Change.mapFields(pick(["name", "verdict", "change", "low", "high"]))),
-
-  /** Why it was accepted although it is worse than the reference. */
-  reason: S.optionalKey(S.Trimmed.check(S.isNonEmpty())),
-});
-export type RecordedCommit = typeof RecordedCommit.Type;
-
-/** The file bench/baseline.json. */
-export const Baseline = S.Struct({
-  /** The full hash of the commit beside which all recorded ones were measured. */
-  reference: S.String,
-
-  /** Oldest first. `npm run bench` compares an unchanged main with the last. */
-  recorded: S.Array(RecordedCommit),
-});
-export type Baseline = typeof Baseline.Type;

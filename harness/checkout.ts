@@ -1,8 +1,14 @@
-/** Locates files of the checkout, and builds what tests and tools need. */
+/**
+ * Locates files of the checkout, and builds what tests and tools need. The package zoetrope-tools
+ * is laid out like a checkout, and is built already.
+ */
 import { existsSync, readdirSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+
+/** Whether this code runs in the package zoetrope-tools, whose bundle is in build/tools. */
+export const IS_PACKAGE = import.meta.url.endsWith(".js");
 
 /** The nearest folder above that has bin/build.js. A replay may run this file below `build/`. */
 function findRoot(): URL {
@@ -19,7 +25,7 @@ function findRoot(): URL {
   return directory;
 }
 
-const ROOT = findRoot();
+const ROOT = IS_PACKAGE ? new URL("../../", import.meta.url) : findRoot();
 
 /** The absolute path of a file, given its path in the repository. */
 export function inCheckout(path: string): string {
@@ -46,5 +52,5 @@ export type BuildPart = "bundle" | "charts" | "pages";
  * @throws Error if the build fails
  */
 export function ensureBuilt(...parts: readonly BuildPart[]): void {
-  createRequire(ROOT)("./bin/build.js").ensureBuilt(parts);
+  if (!IS_PACKAGE) createRequire(ROOT)("./bin/build.js").ensureBuilt(parts);
 }

@@ -20,7 +20,8 @@ import { join } from "node:path";
 import { sort } from "d3-array";
 import { fingerprintOf } from "./build-fingerprint.ts";
 import { CACHE } from "./cache.ts";
-import { inCheckout, sourcesIn } from "./checkout.ts";
+import { IS_PACKAGE, inCheckout, sourcesIn } from "./checkout.ts";
+import { fileOf } from "./tools.ts";
 
 const BUILDS = join(CACHE, "sources");
 
@@ -56,17 +57,26 @@ export function keepBuild(checkout: string): string {
   return fingerprint;
 }
 
-/** A folder with sources. Disposing it removes it, unless it is the checkout itself. */
+/** Why `toolsWithBuild` returns null, as a part of a sentence. */
+export const BUILD_MISSING = IS_PACKAGE
+  ? "another build than this package's made the run"
+  : "the build that made the run is not on this machine";
+
+/** A set of tools. Disposing it removes its files, unless they are the checkout's own. */
 export interface Modules extends Disposable {
-  readonly folder: string;
+  readonly fileOf: typeof fileOf;
 }
 
-/** This checkout's tools with the servers of that build; null if that build is not kept. */
+/**
+ * This checkout's tools with the servers of that build; null if that build is not kept. The package
+ * can run only its own build.
+ */
 export function toolsWithBuild(fingerprint: string): Modules | null {
   const own = inCheckout(".");
-  if (fingerprintOf(own) === fingerprint) return { folder: own, [Symbol.dispose]: () => {} };
+  if (fingerprintOf(own) === fingerprint) return { fileOf, [Symbol.dispose]: () => {} };
 
   const kept = join(BUILDS, fingerprint);
+  if (IS_PACKAGE) return null;
   if (!FINGERPRINT.test(fingerprint) || !existsSync(join(kept, COMPLETE))) return null;
 
   // Inside the checkout, the modules find its packages and its other files.
@@ -74,7 +84,10 @@ export function toolsWithBuild(fingerprint: string): Modules | null {
   const folder = mkdtempSync(inCheckout("build/recorded-"));
   copyFolders(TOOL_FOLDERS, own, folder);
   copyFolders(REPLAYED_FOLDERS, kept, folder);
-  return { folder, [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }) };
+  return {
+    fileOf: (program) => join(folder, program),
+    [Symbol.dispose]: () => rmSync(folder, { recursive: true, force: true }),
+  };
 }
 
 function copyFolders(names: readonly string[], from: string, to: string): void {

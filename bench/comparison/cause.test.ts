@@ -89,7 +89,7 @@ test("the page has the cause, and the script that draws its flame graph", async 
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
   const comparison = { date: "2026-01-02T03:04", machine, now: "", before: "", changes: [], cause };
 
-  const html = await comparisonPage(comparison, { reference: "0123456789", recorded: [] });
+  const html = await comparisonPage(comparison, []);
   expect(html).toContain("<td>guilty (a.js:1)</td>");
   expect(html).toContain(".d3-flame-graph rect{");
   expect(html).toContain("== d3-flame-graph ");

@@ -1,43 +1,51 @@
 /**
- * The two modes of `npm run bench` that compare revisions. Without options, or with `--against`, it
- * checks whether the working tree is slower than another revision. With `--record`, it adds a
- * commit to the history in bench/baseline.json.
+ * `npm run bench` without options, or with `--against`: checks whether the working tree is slower
+ * than another revision, and adds the figures to the history.
  */
-import { writeFileSync } from "node:fs";
 import { UsageError } from "../../src/cli/command-line.ts";
-import { readJsonFile, writeJsonFile } from "../../src/cli/json-files.ts";
+import { writeJsonFile } from "../../src/cli/json-files.ts";
+import { addToHistory, type PastRun, pastFigureOf, readHistory } from "../history/history.ts";
 import { HAS_USAGE, NO_USAGE } from "../load/process-usage.ts";
-import type { CompareOptions, RecordOptions } from "../options.ts";
-import { BASELINE, CHECKOUT, resultFile } from "../paths.ts";
-import { Baseline, Comparison, thisMachine } from "../results.ts";
-import { zoetrope } from "../systems/system.ts";
+import type { CompareOptions } from "../options.ts";
+import { CHECKOUT, resultFile } from "../paths.ts";
+import { writeBeside } from "../report/files.ts";
+import { Comparison, thisMachine } from "../results.ts";
+import { type MeasuredSystem, zoetrope } from "../systems/system.ts";
 import { measureAlone } from "./alone.ts";
-import { unexplained, withCommit } from "./baseline.ts";
-import { chooseRevision } from "./choice.ts";
+import { type Choice, chooseRevision } from "./choice.ts";
 import { compare } from "./compare.ts";
-import { HEADLINE_LOADS } from "./loads.ts";
 import { describeLoad, isBusy, measureFreeShare } from "./machine.ts";
 import { exitCodeOf, resultText } from "./report.ts";
-import { buildRevision, commitOf } from "./revision.ts";
+import { buildRevision, headOf } from "./revision.ts";
 import "../../harness/pages/jsx.ts";
 
+const NOTHING_TO_COMPARE =
+  "There is nothing to compare with, because this copy has no earlier commit. To get a verdict, " +
+  "use a full clone (git fetch --unshallow).";
+
+/** What is known about a run before it begins. */
+interface Run extends Omit<PastRun, "comparedWith" | "figures"> {
+  /** The working tree's servers. */
+  readonly now: MeasuredSystem;
+
+  /** The file for the results. */
+  readonly out: string;
+}
+
 /**
- * Compares the working tree with another revision, prints the result and writes it as JSON and
- * HTML.
- * @returns the exit code: 1 if something is confirmed to be worse
+ * Prints the result, and writes it as JSON and as a page.
+ * @returns the exit code (report.ts)
  */
 export async function compareRevisions(options: CompareOptions): Promise<number> {
   const { against, serverBuild, slowdown } = options;
-  const baseline = readJsonFile(Baseline, BASELINE);
-  const date = new Date().toISOString();
-  const out = resultFile(options.out, date);
 
-  const { revision, reason } =
+  // A corrupt history is reported before minutes are spent.
+  const history = readHistory(options.history);
+  const choice =
     against === null
-      ? chooseRevision(CHECKOUT, baseline.recorded.at(-1)?.revision ?? baseline.reference)
+      ? chooseRevision(CHECKOUT, history)
       : { revision: against, reason: "the commit that you named with --against" };
-  const commit = commitOf(revision);
-  if (commit !== null) say(`Comparing with ${commit.slice(0, 8)}: ${reason}.`);
+  if (choice === null && options.failsUndecided) throw new UsageError(NOTHING_TO_COMPARE);
 
   const freeShare = await measureFreeShare();
   if (isBusy(freeShare)) {
@@ -46,103 +54,60 @@ export async function compareRevisions(options: CompareOptions): Promise<number>
         'can still find a large slowdown, but will never say "not slower".',
     );
   }
-
-  // The launcher starts a bundle. If one side runs without its launcher, the other must do so too.
-  const isDirect = serverBuild !== null || slowdown !== null;
-  const build = (directory: string): string | null => (isDirect ? directory : null);
-  const now = zoetrope(CHECKOUT, { build: serverBuild ?? build(CHECKOUT), slowdown });
   if (!HAS_USAGE) announce(NO_USAGE);
 
-  if (against === null && commit === null) {
-    say(`${await measureAlone(now, options, out)}\n\nWritten: ${out}\n`);
-    say(
-      "There is nothing to compare with, because this copy is missing the recorded commit " +
-        `${revision.slice(0, 8)}. To get a verdict, use a full clone (git fetch --unshallow), ` +
-        "or name a commit that you have: --against HEAD.",
-    );
-    return 0;
-  }
-
-  const other = buildRevision(revision, announce);
-  const before = zoetrope(other.directory, { build: build(other.directory) });
-
-  const { changes, cause } = await compare({ now, before }, options);
-  say(`${resultText(changes, cause)}\n\nnow:    ${now.title}\nbefore: ${other.title}`);
-
-  const html = out.replace(/(\.json)?$/, ".html");
-  const titles = { now: now.title, before: `${other.title}, which is ${reason}` };
-  const comparison = { date, machine: thisMachine(), ...titles, changes, cause };
-  writeJsonFile(Comparison, out, comparison, 1);
-  const { comparisonPage } = await import("./comparison-page.tsx");
-  writeFileSync(html, await comparisonPage(comparison, baseline));
-
-  say(`\nWritten: ${out}\n         ${html}`);
-  return exitCodeOf(changes);
+  const date = new Date().toISOString();
+  const head = headOf(CHECKOUT);
+  const run: Run = {
+    date,
+    machine: thisMachine(),
+    wasBusy: isBusy(freeShare),
+    commit: head?.commit ?? null,
+    wasChanged: head?.isChanged === true || isDirect(options),
+    now: zoetrope(CHECKOUT, {
+      build: isDirect(options) ? (serverBuild ?? CHECKOUT) : null,
+      slowdown,
+    }),
+    out: resultFile(options.out, date),
+  };
+  return choice === null ? runAlone(run, options) : runBeside(choice, run, options);
 }
 
-/**
- * Compares a commit with the reference, and adds it to the recorded ones.
- * @returns the exit code: 1 if the commit is confirmed to be worse and no reason was given
- * @throws UsageError if the machine is busy
- */
-export async function recordRevision(options: RecordOptions): Promise<number> {
-  const { revision, reason } = options;
-  const { reference, recorded } = readJsonFile(Baseline, BASELINE);
-  refuseIfBusy(await measureFreeShare());
+/** Whether servers run from sources, and not from a bundle. If one side does, both must. */
+function isDirect({ serverBuild, slowdown }: CompareOptions): boolean {
+  return serverBuild !== null || slowdown !== null;
+}
 
-  const { directory, commit, committed } = buildRevision(revision, announce);
-  const other = buildRevision(reference, announce);
-  const now = zoetrope(directory);
-  const before = zoetrope(other.directory);
+async function runBeside(choice: Choice, run: Run, options: CompareOptions): Promise<number> {
+  const { date, machine, now, out } = run;
+  const other = buildRevision(choice.revision, announce);
+  const before = zoetrope(other.directory, { build: isDirect(options) ? other.directory : null });
+  const titles = { now: now.title, before: `${other.title}, which is ${choice.reason}` };
+  say(`Comparing with ${titles.before}.`);
 
-  const { changes, freeShare, cause } = await compare(
-    { now, before },
-    { ...options, loads: HEADLINE_LOADS },
-  );
-  say(`${resultText(changes, cause)}\n\nbefore: the reference, ${other.title}\n`);
-  refuseIfBusy(freeShare);
+  const { changes, cause, freeShare } = await compare({ now, before }, options);
+  say(`${resultText(changes, cause)}\n\nnow:    ${titles.now}\nbefore: ${titles.before}`);
 
-  // Later comparisons accept the speed of the baseline, so a worse one needs a stated reason.
-  const earlier = recorded.filter((entry) => entry.committed < committed);
-  const names = unexplained(changes, earlier).map(({ name }) => name);
-  if (names.length > 0 && reason === "") {
-    say(
-      `Not recorded, because these are worse than the reference: ${names.join("; ")}. ` +
-        "If that is intended, say why with --reason.",
-    );
-    return 1;
-  }
+  const figures = changes.map(pastFigureOf);
+  const wasBusy = isBusy(freeShare);
+  addToHistory(options.history, { ...run, wasBusy, comparedWith: other.commit, figures });
 
-  const entry = {
-    revision: commit,
-    committed,
-    machine: thisMachine(),
-    changes: changes.map(({ name, verdict, change, low, high }) => ({
-      name,
-      verdict,
-      change: rounded(change),
-      low: rounded(low),
-      high: rounded(high),
-    })),
-    ...(reason !== "" && { reason }),
-  };
-  const all = withCommit(recorded, entry);
-  writeJsonFile(Baseline, BASELINE, { reference, recorded: all });
+  const comparison = { date, machine, ...titles, changes, cause };
+  const { comparisonPage } = await import("./comparison-page.tsx");
+  writeJsonFile(Comparison, out, comparison, 1);
+  writeBeside(out, await comparisonPage(comparison, readHistory(options.history)), figures);
+  return exitCodeOf(changes, options);
+}
 
-  say(`Written: ${BASELINE}. Its newest commit is ${all.at(-1)?.revision.slice(0, 8)}.`);
+async function runAlone(run: Run, options: CompareOptions): Promise<number> {
+  const { text, figures } = await measureAlone(run.now, options, run.out);
+  say(`${text}\n\n${NOTHING_TO_COMPARE}`);
+  addToHistory(options.history, { ...run, comparedWith: null, figures });
+
+  const { trendPage } = await import("../history/trend.tsx");
+  writeBeside(run.out, trendPage(readHistory(options.history)), figures);
   return 0;
 }
-
-function refuseIfBusy(freeShare: number): void {
-  if (!isBusy(freeShare)) return;
-
-  throw new UsageError(
-    `Nothing was recorded, because this machine is too busy: ${describeLoad(freeShare)}. ` +
-      "Repeat the command on a quiet machine.",
-  );
-}
-
-const rounded = (share: number): number => Number(share.toFixed(3));
 
 /** Prints what is being done. Like the progress bar, it stays out of the result. */
 function announce(line: string): void {

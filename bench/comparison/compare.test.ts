@@ -5,15 +5,17 @@
  */
 import { describe, expect, test } from "vitest";
 import { Random } from "../../src/testing/random.ts";
+import { pastFigureOf } from "../history/history.ts";
 import type { Turn } from "../load/jobs/job.ts";
 import { HAS_USAGE } from "../load/process-usage.ts";
 import type { Change } from "../results.ts";
 import { changesOf, mayEndEarly, maySkipLoad } from "./compare.ts";
 import { comparisonPage } from "./comparison-page.tsx";
 import { figuresOf, type Observed } from "./figures.ts";
+import { headlinesOf } from "./headlines.ts";
 import { HEADLINE_LOADS, type LoadName } from "./loads.ts";
 import type { Pass } from "./pass.ts";
-import { conclusionOf, exitCodeOf, headlinesOf, resultText } from "./report.ts";
+import { conclusionOf, exitCodeOf, resultText } from "./report.ts";
 
 const FIGURES = figuresOf(HEADLINE_LOADS);
 
@@ -106,7 +108,13 @@ function shareOfRuns(world: World, counts: (changes: Change[]) => boolean): numb
   return runs.filter(counts).length / runs.length;
 }
 
-const headings = (changes: Change[]) => headlinesOf(changes).map(({ heading }) => heading);
+/** The headlines without their amounts and figures, which headlines.test.ts checks. */
+const headings = (changes: Change[]) =>
+  headlinesOf(changes.filter(({ group }) => group !== "Costs")).map(({ heading }) =>
+    heading
+      .replace(/within the tolerance.*/, "not slower")
+      .replace(/( by|, measured|, probably| \().*/, ""),
+  );
 const fails = (changes: Change[]) => exitCodeOf(changes) === 1;
 
 describe("an unchanged tree", () => {
@@ -205,19 +213,20 @@ test.for([
   expect(worseNames(compareTurns(["latency"], turns))).toEqual([name]);
 });
 
-test("the page has the headlines, all figures, and the history with its reasons", async () => {
+test("the page has the headlines, all figures, and the history", async () => {
   const changes = simulate(1, { slowdown: { reads: 2 }, noise: 0.001 });
   const machine = { cpu: "a", cores: 2, kernel: "6", node: "v20" };
-  const commit = { revision: "abcdef0123", committed: "2025-12-31T10:00:00.000Z", machine };
+  const commit = { hash: "abcdef0123", date: "2025-12-31T10:00:00.000Z" };
+  const run = { date: commit.date, machine, commit, wasBusy: false, wasChanged: false };
 
   const html = await comparisonPage(
     { date: "2026-01-02T03:04", machine, now: "<b>now", before: "before", changes, cause: null },
-    { reference: "0123456789", recorded: [{ ...commit, changes, reason: "a good reason" }] },
+    [{ ...run, comparedWith: "0123456789", figures: changes.map(pastFigureOf) }],
   );
 
   expect(html).toMatch(/<header><h1[^>]*>Throughput: SLOWER.*Latency: not slower.*Round trip: not/);
   for (const { name } of FIGURES) expect(html).toContain(name);
-  for (const text of ["ratio to the reference", "0123456", "abcdef0", "a good reason"]) {
+  for (const text of ["All runs", "01234567", "abcdef01"]) {
     expect(html).toContain(text);
   }
   expect(html).not.toMatch(/NaN|undefined|Infinity|<b>now/);
@@ -231,10 +240,10 @@ test("a cost that alone has risen is a headline, and a bar beyond the plot has i
 
   const html = await comparisonPage(
     { date: "", machine, now: "", before: "", changes: changes.with(at, risen), cause: null },
-    { reference: "0123456789", recorded: [] },
+    [],
   );
 
-  expect(/<header>.*<\/header>/s.exec(html)![0]).toMatch(/Costs: HIGHER.*\+283/);
+  expect(/<header>.*<\/header>/s.exec(html)![0]).toMatch(/Costs: HIGHER by 283 %/);
   expect(/<svg.*<\/svg>/s.exec(html)![0]).toMatch(/\+283.*▸/);
 });
 

@@ -133,7 +133,7 @@ function isSpeedDecided(changes: readonly Change[]): boolean {
   return undecidedSpeeds(changes).length === 0;
 }
 
-function undecidedSpeeds(changes: readonly Change[]): Change[] {
+export function undecidedSpeeds(changes: readonly Change[]): Change[] {
   return changes.filter(({ group, verdict }) => group !== "Costs" && verdict === "undecided");
 }
 

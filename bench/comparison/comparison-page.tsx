@@ -1,16 +1,17 @@
 /**
  * The HTML page that `npm run bench` writes for a comparison of two revisions. It begins with the
- * three headlines. All figures follow, and then the history of the recorded commits.
+ * three headlines. All figures follow, and then the history.
  */
-import { barX, dot, gridX, line, ruleX, ruleY, text } from "@observablehq/plot";
-import { inCheckout } from "../../harness/checkout.ts";
+import { barX, gridX, ruleX, ruleY, text } from "@observablehq/plot";
 import { bundle } from "../../harness/pages/bundle.ts";
-import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
+import { Legend, Section, Table } from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
 import { Data, stylesOf } from "../../harness/pages/viewer-document.tsx";
-import { BENCH_STYLE, benchDocument } from "../report/page.tsx";
-import type { Baseline, Cause, Change, Comparison, Verdict } from "../results.ts";
-import { FIGURES, HEADLINES } from "./figures.ts";
+import type { PastRun } from "../history/history.ts";
+import { Trend } from "../history/trend.tsx";
+import { benchDocument } from "../report/page.tsx";
+import type { Cause, Change, Comparison, Verdict } from "../results.ts";
+import { headlinesOf } from "./headlines.ts";
 import {
   causeTitle,
   cells,
@@ -19,7 +20,6 @@ import {
   functionCells,
   functionsNote,
   HEAD,
-  headlinesOf,
   intervalText,
   notesOf,
 } from "./report.ts";
@@ -39,14 +39,17 @@ const COLOURS: Readonly<Record<Verdict, string>> = {
 const colourOf = ({ verdict }: { readonly verdict: Verdict }) => COLOURS[verdict];
 
 /** Returns a self-contained HTML document. */
-export async function comparisonPage(comparison: Comparison, baseline: Baseline): Promise<string> {
+export async function comparisonPage(
+  comparison: Comparison,
+  history: readonly PastRun[],
+): Promise<string> {
   const { now, before, changes, cause } = comparison;
   const code = cause && (await flameGraphCode());
 
-  const heading = headlinesOf(changes).map(({ heading, verdict, meaning }) => (
+  const heading = headlinesOf(changes).map(({ heading, verdict, details }) => (
     <>
       <h1 class={verdict}>{heading}</h1>
-      <p class="details">{meaning}</p>
+      <p class="details">{details.join(" ")}</p>
     </>
   ));
 
@@ -67,26 +70,16 @@ export async function comparisonPage(comparison: Comparison, baseline: Baseline)
       <Section title="The changes, with their 95 % confidence intervals">
         <Intervals changes={changes} />
       </Section>
-      <History {...baseline} />
+      <Trend history={history} />
     </>,
   );
 }
 
 async function flameGraphCode() {
   // The library imports its style sheet, which the bundler cannot take.
-  const main = inCheckout("bench/profile/flame-graph-main.ts");
+  const main = "bench/profile/flame-graph-main.ts";
   const code = await bundle(main, { moduleTypes: { ".css": "empty" } });
   return { ...code, style: stylesOf("node_modules/d3-flame-graph/dist/d3-flamegraph.css") };
-}
-
-/** The recorded commits alone, as a self-contained HTML document for the site. */
-export function historyPage(baseline: Baseline): string {
-  return htmlDocument(
-    { title: "Zoetrope bench: the recorded commits", style: BENCH_STYLE },
-    <main>
-      <History {...baseline} />
-    </main>,
-  );
 }
 
 /** The cause of a slowdown. The page's script draws the flame graph. */
@@ -126,7 +119,7 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
       <Legend entries={Object.entries(COLOURS)} />
       <Plot
         width={1200}
-        marginLeft={200}
+        marginLeft={240}
         marginBottom={44}
         x={{
           domain: [-extent, extent],
@@ -154,96 +147,5 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
         ]}
       />
     </>
-  );
-}
-
-/** The axis has room for the names of this many commits. */
-const MAX_TICKS = 6;
-
-/** Plots each figure of the headlines over the recorded commits, and lists the reasons. */
-function History({ reference, recorded }: Baseline) {
-  const points = recorded.flatMap(({ revision, committed, changes }) => {
-    const commit = `${revision.slice(0, 7)}\n${committed.slice(0, 10)}`;
-    return changes.map((change) => ({ ...change, commit, ratio: 1 + change.change }));
-  });
-  if (points.length === 0) return null;
-
-  // The ticks are counted from the right, so that the newest commit always has one.
-  const commits = [...new Set(points.map(({ commit }) => commit))];
-  const ticks = commits.filter(
-    (_, at) => (commits.length - 1 - at) % Math.ceil(commits.length / MAX_TICKS) === 0,
-  );
-
-  const plots = FIGURES.filter(({ group }) => HEADLINES.includes(group)).map(({ name, unit }) => {
-    const own = points.filter((point) => point.name === name);
-    return (
-      <Figure caption={`${name} (${unit === "/s" ? "higher" : "lower"} is better)`}>
-        <Plot
-          width={590}
-          height={250}
-          marginTop={30}
-          marginBottom={44}
-          marginLeft={50}
-          x={{ type: "point", domain: commits, ticks, label: null }}
-          y={{ label: "ratio to the reference", grid: true, nice: true }}
-          marks={[
-            ruleY([1]),
-            line(own, { x: "commit", y: "ratio", stroke: "var(--soft)" }),
-            ruleX(own, {
-              x: "commit",
-              y1: ({ low }) => 1 + low,
-              y2: ({ high }) => 1 + high,
-              stroke: colourOf,
-              strokeWidth: 2,
-            }),
-            dot(own, {
-              x: "commit",
-              y: "ratio",
-              fill: colourOf,
-              r: 4,
-              title: (point) => `${percent(point.change)} (${intervalText(point)})`,
-            }),
-          ]}
-        />
-      </Figure>
-    );
-  });
-
-  return (
-    <>
-      <Section
-        title="History: the recorded commits"
-        note={
-          `Each commit alternated with the same reference commit, ${reference.slice(0, 7)}, so ` +
-          "the speed of the machine cancels out. A ratio of 1 means the same as the reference. " +
-          "The vertical lines are 95 % confidence intervals. " +
-          "The reasons for losses are listed below."
-        }
-      >
-        <Legend entries={Object.entries(COLOURS)} />
-        <div class="columns">{plots}</div>
-      </Section>
-      <Reasons recorded={recorded} />
-    </>
-  );
-}
-
-/** Lists the recorded commits that were accepted with a reason. */
-function Reasons({ recorded }: Pick<Baseline, "recorded">) {
-  const rows = recorded.flatMap(({ revision, changes, reason }) => {
-    const worse = changes
-      .filter(({ verdict }) => verdict === "worse")
-      .map(({ name, change }) => <div class="figure">{`${name}: ${percent(change)}`}</div>);
-    return reason === undefined ? [] : { cells: [revision.slice(0, 7), worse, reason] };
-  });
-  if (rows.length === 0) return null;
-
-  return (
-    <Section
-      title="What is worse than the reference, and why"
-      note="A commit that is worse is recorded only with a reason."
-    >
-      <Table head={["commit", "change from the reference", "reason"]} rows={rows} />
-    </Section>
   );
 }

@@ -4,9 +4,13 @@
  */
 import { formatTable } from "../../src/cli/table.ts";
 import { inUnit } from "../report/table.ts";
-import type { Cause, Change, GrownFunction, Verdict } from "../results.ts";
-import { GROUPS, HEADLINES } from "./figures.ts";
+import type { Cause, Change, GrownFunction } from "../results.ts";
+import { undecidedSpeeds } from "./compare.ts";
+import { GROUPS } from "./figures.ts";
+import { headlinesOf, wordsFor } from "./headlines.ts";
 import { percent } from "./statistics.ts";
+
+const EXIT_UNDECIDED = 3;
 
 export const HEAD = ["", "now", "before", "change", "95 % confidence interval", "verdict"];
 
@@ -27,37 +31,10 @@ export function notesOf(changes: readonly Change[]): string[] {
     .map(([, note]) => note);
 }
 
-/** The verdict on a group is the first of these that one of its figures has. */
-const PRECEDENCE: readonly Verdict[] = ["worse", "undecided", "better", "not-worse"];
-
-export interface Headline {
-  /** Such as "Throughput: SLOWER". */
-  readonly heading: string;
-  readonly verdict: Verdict;
-  readonly meaning: string;
-}
-
-/** The verdict on each group of speeds whose loads have run, and on costs that have risen. */
-export function headlinesOf(changes: readonly Change[]): Headline[] {
-  const speeds = [...HEADLINES, "Other requests" as const].flatMap((group) => {
-    const own = changes.filter((change) => change.group === group);
-    const verdict = PRECEDENCE.find((wanted) => own.some((change) => change.verdict === wanted));
-    if (verdict === undefined) return [];
-
-    return { heading: `${group}: ${wordsFor(verdict, own)}`, verdict, meaning: GROUPS[group] };
-  });
-
-  const risen = changes.filter(({ group, verdict }) => group === "Costs" && verdict === "worse");
-  if (risen.length === 0) return speeds;
-
-  const meaning = risen.map(({ name, change }) => `${name}: ${percent(change)}`).join("; ");
-  return [...speeds, { heading: `Costs: ${wordsFor("worse", risen)}`, verdict: "worse", meaning }];
-}
-
 /** The whole result for a terminal. */
 export function resultText(changes: readonly Change[], cause: Cause | null = null): string {
   const paragraphs = [
-    headlinesOf(changes).map(({ heading, meaning }) => `${heading}\n  ${meaning}`),
+    headlinesOf(changes).map(({ heading, details }) => [heading, ...details].join("\n  ")),
     formatTable([HEAD, ...changes.map(cells)], { right: [1, 2, 3, 4] }),
     notesOf(changes),
     conclusionOf(changes),
@@ -96,9 +73,9 @@ function causeParagraphs(cause: Cause): string[][] {
 
 /** One row of the table, in the order of `HEAD`. */
 export function cells(change: Change): string[] {
-  const { name, now, before, unit, verdict } = change;
+  const { name, now, before, unit } = change;
   const values = [inUnit(now, unit), inUnit(before, unit), percent(change.change)];
-  return [name, ...values, intervalText(change), wordsFor(verdict, [change])];
+  return [name, ...values, intervalText(change), wordsFor(change)];
 }
 
 /** A sentence for each figure that is worse, and the reasons for the undecided ones. */
@@ -117,24 +94,12 @@ export function conclusionOf(changes: readonly Change[]): string[] {
   return lines;
 }
 
-/** The exit code of a comparison: 1 if a figure is confirmed to be worse, otherwise 0. */
-export function exitCodeOf(changes: readonly Change[]): 0 | 1 {
-  return changes.some(({ verdict }) => verdict === "worse") ? 1 : 0;
+/** The exit code of a comparison: 1 if a figure is confirmed to be worse. */
+export function exitCodeOf(changes: readonly Change[], { failsUndecided = false } = {}): number {
+  if (changes.some(({ verdict }) => verdict === "worse")) return 1;
+  return failsUndecided && undecidedSpeeds(changes).length > 0 ? EXIT_UNDECIDED : 0;
 }
 
 export function intervalText({ low, high }: Pick<Change, "low" | "high">): string {
   return `${percent(low)} to ${percent(high)}`;
-}
-
-/** The verdict on one figure, or on all figures of a group. */
-function wordsFor(verdict: Verdict, changes: readonly Change[]): string {
-  const [worse, better] =
-    changes[0]?.group === "Costs" ? ["higher", "lower"] : ["slower", "faster"];
-  if (verdict === "worse") return worse.toUpperCase();
-  if (verdict === "better") return better.toUpperCase();
-  if (verdict === "not-worse") return `not ${worse}`;
-
-  const maxLoss = Math.max(...changes.map((change) => change.maxLoss ?? Number.NaN));
-  const isKnown = Number.isFinite(maxLoss);
-  return isKnown ? `UNDECIDED, at most ${Math.ceil(100 * maxLoss)} % ${worse}` : "UNDECIDED";
 }

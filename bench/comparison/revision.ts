@@ -10,6 +10,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, symlinkSync } 
 import { join } from "node:path";
 import { execaSync } from "execa";
 import { UsageError } from "../../src/cli/command-line.ts";
+import type { Commit } from "../history/history.ts";
 import { CHECKOUT, REVISIONS } from "../paths.ts";
 
 const git = gitIn(CHECKOUT);
@@ -20,10 +21,7 @@ export interface BuiltRevision {
   /** The full hash. */
   readonly commit: string;
 
-  /** When it was committed, in ISO 8601 and UTC. */
-  readonly committed: string;
-
-  /** Short hash and first line of the commit message. */
+  /** Short hash, date and first line of the commit message. */
   readonly title: string;
 }
 
@@ -40,10 +38,9 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
     );
   }
 
-  const title = git("log", "-1", '--format=%h ("%s")', commit) ?? commit;
+  const title = git("log", "-1", '--format=%h of %cs ("%s")', commit) ?? commit;
   const directory = join(REVISIONS, commit.slice(0, 12));
-  const committed = new Date(git("log", "-1", "--format=%cI", commit) ?? 0).toISOString();
-  if (existsSync(directory)) return { directory, commit, committed, title };
+  if (existsSync(directory)) return { directory, commit, title };
 
   // The folder gets its final name only when the build is complete, so that an interrupted build is
   // never taken for a finished one.
@@ -66,7 +63,21 @@ export function buildRevision(revision: string, say: (line: string) => void): Bu
     rmSync(unfinished, { recursive: true, force: true });
   }
 
-  return { directory, commit, committed, title };
+  return { directory, commit, title };
+}
+
+/** The checked-out commit, and whether files differ from it; null outside a git repository. */
+export function headOf(checkout: string): { commit: Commit; isChanged: boolean } | null {
+  const git = gitIn(checkout);
+
+  // A download may lie inside the repository of another project.
+  const hash = git("rev-parse", "--verify", "HEAD");
+  if (hash === null || git("rev-parse", "--show-prefix") !== "") return null;
+
+  // A new file changes nothing until a known one imports it.
+  const isChanged = git("status", "--porcelain", "--untracked-files=no") !== "";
+  const date = new Date(git("log", "-1", "--format=%cI", hash) ?? 0).toISOString();
+  return { commit: { hash, date }, isChanged };
 }
 
 /** Whether this checkout has all earlier commits. A shallow clone or an archive does not. */
@@ -75,7 +86,7 @@ export function hasWholeHistory(): boolean {
 }
 
 /** Full hash of a revision; null if it does not exist here. */
-export function commitOf(revision: string): string | null {
+function commitOf(revision: string): string | null {
   return git("rev-parse", "--verify", "--quiet", "--end-of-options", `${revision}^{commit}`);
 }
 

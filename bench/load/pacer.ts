@@ -6,7 +6,7 @@
  * (arrivals.ts) and a random session. In bursts, requests would mostly wait for the generator.
  */
 import { MessageChannel, Worker } from "node:worker_threads";
-import { inCheckout } from "../../harness/checkout.ts";
+import { fileOf } from "../../harness/tools.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Schedule } from "./arrivals.ts";
 import type { LoadSession } from "./load-session.ts";
@@ -49,7 +49,7 @@ export class Pacer {
   }
 
   start(): void {
-    arrivals ??= new Worker(inCheckout("bench/load/arrivals.ts"));
+    arrivals ??= new Worker(fileOf("bench/load/arrivals.ts"));
     arrivals.unref();
 
     const { port1, port2: port } = this.#channel;

@@ -1,10 +1,10 @@
 /** Runs one job of the bench in the load generator, which is a process of its own. */
 
 import { execaNode } from "execa";
-import { inCheckout } from "../../harness/checkout.ts";
+import { fileOf } from "../../harness/tools.ts";
 import type { FromGenerator, GoOn, Job, Moment, OutcomeOf } from "./jobs/job.ts";
 
-const GENERATOR = inCheckout("bench/load/generator.ts");
+const GENERATOR = fileOf("bench/load/generator.ts");
 
 /** Time limit in ms for everything of unknown duration: creating znodes, opening sessions. */
 const BASE_TIMEOUT_MS = 120_000;

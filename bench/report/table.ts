@@ -23,20 +23,26 @@ export interface Column {
   readonly value: (measurement: LoadMeasurement) => number | null;
 
   readonly show: (value: number) => string;
+
+  /** The unit of the value, if it is one that trackers get (trackers.ts). */
+  readonly unit?: Unit;
 }
 
 const MIB = 2 ** 20;
 
+const MICROS = { show: duration, unit: "µs" } as const;
+
 export const COLUMNS: readonly Column[] = [
-  { head: "ops/s", value: (run) => run.operationsPerSecond, show: thousands },
-  { head: "read p50", value: (run) => run.readLatency?.p50 ?? null, show: duration },
-  { head: "read p99", value: (run) => run.readLatency?.p99 ?? null, show: duration },
-  { head: "write p50", value: (run) => run.writeLatency?.p50 ?? null, show: duration },
-  { head: "write p99", value: (run) => run.writeLatency?.p99 ?? null, show: duration },
+  { head: "ops/s", value: (run) => run.operationsPerSecond, show: thousands, unit: "/s" },
+  { head: "read p50", value: (run) => run.readLatency?.p50 ?? null, ...MICROS },
+  { head: "read p99", value: (run) => run.readLatency?.p99 ?? null, ...MICROS },
+  { head: "write p50", value: (run) => run.writeLatency?.p50 ?? null, ...MICROS },
+  { head: "write p99", value: (run) => run.writeLatency?.p99 ?? null, ...MICROS },
   {
     head: "CPU/op",
     value: (run) => run.cpuMicrosPerOperation || null,
     show: (micros) => `${micros.toFixed(1)} µs`,
+    unit: "µs",
   },
   {
     head: "RSS",

@@ -1,14 +1,24 @@
 /** Bundles the script of a generated page, so that the page is a single file. It runs in Node. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type InputOptions, rolldown } from "rolldown";
-import { inCheckout } from "../checkout.ts";
+import type { InputOptions } from "rolldown";
+import { IS_PACKAGE, inCheckout } from "../checkout.ts";
+import { BUNDLED, bundledName } from "../tools.ts";
 
-/** Bundles a source file and its imports into a script for `htmlDocument`. */
+/**
+ * Bundles a source file and its imports into a script for `htmlDocument`.
+ * @param input its path in the repository
+ */
 export async function bundle(
   input: string,
   options: InputOptions = {},
 ): Promise<{ script: string; notices: string }> {
+  // The package comes with the result, and without the bundler.
+  if (IS_PACKAGE) {
+    return JSON.parse(readFileSync(inCheckout(`${BUNDLED}/${bundledName(input)}.json`), "utf8"));
+  }
+
+  const { rolldown } = await import("rolldown");
   const project = { cwd: inCheckout("."), tsconfig: inCheckout("tsconfig.json") };
   const bundler = await rolldown({ input, platform: "browser", ...project, ...options });
   // No comment is needed in the script: the licences are collected below.
