@@ -11,6 +11,7 @@ import { attachingLacks } from "../../harness/processes/disk/strace.ts";
 import { defaultApache } from "../../harness/processes/installed.ts";
 import type { ServerKind } from "../../harness/processes/launch.ts";
 import { systemOf } from "../../harness/processes/system.ts";
+import { prefixOf } from "../../harness/tools.ts";
 import { formatTable } from "../../src/cli/table.ts";
 import { messageOf } from "../../src/common/errors.ts";
 import { type Measurement, measure, needlessDisturbances, USUAL_LIMITS } from "./measure.ts";
@@ -84,7 +85,7 @@ export async function compare(
     ]);
 
     const repeat =
-      `npm run faults -- --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} ` +
+      `${prefixOf("faults")} --compare ${name} --seed ${plan.seed} --seconds ${plan.seconds} ` +
       `--servers ${plan.servers}`;
     if (typeof theirs === "string") {
       invalid.push(`INVALID: ${name}: ${theirs}`);

@@ -7,8 +7,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
 import { execaSync } from "execa";
+import { fileOf } from "../../harness/tools.ts";
 import { readHistoryFile } from "../history/read-history.ts";
 import { checkBySearch } from "./search/search.ts";
 import { readServerLogs } from "./zxid-check/logs/server-log.ts";
@@ -17,7 +17,7 @@ import { checkByZxids } from "./zxid-check/zxid-check.ts";
 const SERVERS = [1, 2, 3];
 
 /** The data is generated in another process, so that its memory does not count. */
-const GENERATOR_PROGRAM = fileURLToPath(new URL("./self-test/speed-data.ts", import.meta.url));
+const GENERATOR_PROGRAM = fileOf("linearizability/checker/self-test/speed-data.ts");
 
 /** @returns an exit code: 0 if both judged their valid histories as valid */
 export function measureSpeed(print: (line: string) => void): number {

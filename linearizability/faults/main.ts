@@ -5,9 +5,9 @@
  */
 import { randomUUID } from "node:crypto";
 import { join, relative, resolve } from "node:path";
+import { commandOf } from "../../harness/tools.ts";
 import { type OptionsOf, runTool, UsageError } from "../../src/cli/command-line.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
-import { quoted } from "../../src/common/untrusted-text.ts";
 import { compare } from "../availability/compare.ts";
 import { describeFigures, doubtsOf, figuresOf } from "../checker/run/figures.ts";
 import { RunSummary, SUMMARY_FILE } from "../history/format.ts";
@@ -128,10 +128,10 @@ async function runAndReport(
     program: hasFailed ? undefined : outcome.program,
   });
 
-  const under = out === resolve("runs") ? "" : ` -- --under ${quoted(out)}`;
+  const under = out === resolve("runs") ? [] : ["--under", out];
   const lines = [
     ...(hasFailed ? describeFailure(outcome) : describeResult(outcome, directory)),
-    `To check the recorded run, use: npm run check:linearizability${under}`,
+    `To check the recorded run, use: ${commandOf("check:linearizability", ...under)}`,
   ];
   process.stdout.write(`${lines.join("\n")}\n`);
   return hasFailed ? outcome : null;

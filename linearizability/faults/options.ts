@@ -6,6 +6,7 @@ import { resolve } from "node:path";
 import { InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { HOST } from "../../harness/processes/ports.ts";
 import { SYSTEM_OPTIONS, systemOf } from "../../harness/processes/system.ts";
+import { commandOf, prefixOf } from "../../harness/tools.ts";
 import {
   atLeast,
   commaList,
@@ -54,10 +55,10 @@ const PROGRAM_SECONDS = 120;
 const TIER_LIST = Object.entries(TIERS).map(([name, { about }]) => ({ name: name as Tier, about }));
 
 export const command = commandLine(
-  "npm run faults --",
+  prefixOf("faults"),
   "Runs an ensemble of real processes under load, injects faults, " +
     "and records what clients saw in runs/<time>-<seed>.\n" +
-    "  Check the history with: npm run check:linearizability. " +
+    `  Check the history with: ${commandOf("check:linearizability")}. ` +
     "For your own ensemble, see docs/check-your-ensemble.md.\n\n" +
     "  Exit code: 0 a run was recorded, whatever it shows; 2 wrong usage; 130 interrupted.",
 )

@@ -7,8 +7,8 @@
 import { argsOf } from "../../harness/processes/shell.ts";
 import type { System } from "../../harness/processes/system.ts";
 import type { Settings } from "../../harness/processes/zoo-cfg.ts";
+import { commandOf } from "../../harness/tools.ts";
 import { formatAddress } from "../../src/client/io.ts";
-import { quoted } from "../../src/common/untrusted-text.ts";
 import { Random } from "../../src/testing/random.ts";
 import type { Given } from "../given-ensemble/given-ensemble.ts";
 import type { Floors } from "../history/format.ts";
@@ -224,7 +224,7 @@ export function planRun(asked: Asked): RunPlan {
     restMs: REST_MS,
     healMs: nemesis.includes(loseAnswers.name) ? WATCHDOG_MS : HEAL_MS,
     floors: floorsOf(asked),
-    command: `npm run faults -- ${quoted(...options, ...system.args)}`,
+    command: commandOf("faults", ...options, ...system.args),
   };
 }
 

@@ -91,7 +91,7 @@ export const RunManifest = S.Struct({
 
   /** Command that repeats the schedule. */
   command: S.String,
-  seed: S.Number,
+  seed: S.Finite,
 
   /**
    * "white": the data directories are complete. "black": only the clients' view is known (a foreign
@@ -161,7 +161,7 @@ export const RunManifest = S.Struct({
   /**
    * Set if the run waited for a core for this share of its time, so its recovery is not timed.
    */
-  busyShare: S.optional(S.Number),
+  busyShare: S.optional(S.Finite),
 });
 export type RunManifest = typeof RunManifest.Type;
 

@@ -3,14 +3,15 @@ import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
 import * as S from "effect/Schema";
 import { htmlDocument, Section, Table } from "../../harness/pages/document.tsx";
+import { commandOf } from "../../harness/tools.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import { FileFormatError } from "../../src/common/errors.ts";
-import { quoted } from "../../src/common/untrusted-text.ts";
 import { counted } from "../checker/findings/describe.ts";
 import { REPORT_FOLDER } from "../history/format.ts";
 import { oldestFirst, reportPath, runsUnder, startOf } from "../history/run-folder.ts";
-import { JSON_FILE, PAGE_FILE } from "./index.ts";
+import { PAGE_FILE } from "./index.ts";
 import { formatCount } from "./numbers.ts";
+import { JSON_FILE } from "./report-format.ts";
 import { STYLE } from "./style.ts";
 
 const ALL_RUNS_FILE = "all-runs.html";
@@ -78,10 +79,7 @@ function rowOf(folder: string, path: string, report: Report | null) {
     startMs === null ? "unknown" : new Date(startMs).toISOString().slice(0, 16).replace("T", " ");
 
   if (report === null) {
-    const advice = [
-      "not checked yet: ",
-      <code>npm run check:linearizability -- {quoted(path)}</code>,
-    ];
+    const advice = ["not checked yet: ", <code>{commandOf("check:linearizability", path)}</code>];
     return { cells: [name, began, advice, "", "", "", ""], class: "not-checked" };
   }
 

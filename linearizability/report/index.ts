@@ -5,7 +5,7 @@
 import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
-import { quoted } from "../../src/common/untrusted-text.ts";
+import { commandOf } from "../../harness/tools.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { titleOf } from "../checker/findings/promises.ts";
 import { isRecordBroken, type Violation } from "../checker/findings/violation.ts";
@@ -17,10 +17,10 @@ import { operationOf, summaryOf } from "../checker/verdict/summary.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { type ChartsOf, replayLinkOf, writeReplay } from "./replay-page.ts";
 import { prepareReplay } from "./replay-subjects.ts";
+import { type RunReport, writeReportFile } from "./report-format.ts";
 import "../../harness/pages/jsx.ts";
 
 export const PAGE_FILE = "index.html";
-export const JSON_FILE = "report.json";
 export const NARRATIVE_FILE = "narrative.txt";
 
 const MAX_DOUBTS_IN_NARRATIVE = 7;
@@ -60,10 +60,7 @@ export async function writeReport(judgement: Judgement, folder: string): Promise
   const page = join(folder, PAGE_FILE);
   const { pageOf } = await import("./page.tsx");
   writeFileSync(page, await pageOf(judgement, explanations, alone, chartsOf, replayable));
-  writeFileSync(
-    join(folder, JSON_FILE),
-    `${JSON.stringify(dataOf(judgement, explanation, chartsOf), null, 2)}\n`,
-  );
+  writeReportFile(folder, dataOf(judgement, explanation, chartsOf));
 
   const narratives = new Map(
     explanations.map((explained, at) => {
@@ -110,7 +107,7 @@ function writeSmallest(explanation: Explanation, file: string): string | null {
 
   const { lines } = explanation.minimal.proof;
   writeFileSync(file, lines.map((line) => `${JSON.stringify(line)}\n`).join(""));
-  return `npm run check:linearizability -- --black-box ${quoted(relative(process.cwd(), file))}`;
+  return commandOf("check:linearizability", "--black-box", relative(process.cwd(), file));
 }
 
 /** The lines of `narrative.txt`. */
@@ -147,7 +144,11 @@ function narrativeOf(
 }
 
 /** The contents of `report.json`. */
-function dataOf(judgement: Judgement, explanation: Explanation | null, chartsOf: ChartsOf): object {
+function dataOf(
+  judgement: Judgement,
+  explanation: Explanation | null,
+  chartsOf: ChartsOf,
+): RunReport {
   const { manifest, figures, took, history } = judgement;
   const name = (i: number) => operationOf(history, i);
 
@@ -169,7 +170,7 @@ function dataOf(judgement: Judgement, explanation: Explanation | null, chartsOf:
 }
 
 /** The groups of violations. A violation is named by its index in the list of all violations. */
-function groupsOf(judgement: Judgement, chartsOf: ChartsOf): object[] {
+function groupsOf(judgement: Judgement, chartsOf: ChartsOf): NonNullable<RunReport["groups"]> {
   const indexOf = (violation: Violation) => judgement.violations.indexOf(violation);
   return foldViolations(judgement).map(({ first, alike, consequences, probableConsequences }) => ({
     first: indexOf(first),

@@ -6,7 +6,6 @@
 
 import { gzipSync } from "node:zlib";
 import type { ComponentChildren } from "preact";
-import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
 import { htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
 import type { Result } from "../checker/check-history.ts";
@@ -23,7 +22,7 @@ export const FAULT_LEGEND = ["fault", "var(--band)"] as const;
 
 /** Renders a self-contained HTML file, including the script that draws the lanes. */
 export async function documentOf(title: string, body: ComponentChildren): Promise<string> {
-  const lanes = await bundle(inCheckout("linearizability/report/lanes-main.tsx"));
+  const lanes = await bundle("linearizability/report/lanes-main.tsx");
   return htmlDocument({ title, style: STYLE, ...lanes }, <main>{body}</main>);
 }
 

@@ -7,9 +7,8 @@ import { existsSync, rmSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import * as S from "effect/Schema";
 import { execaNode } from "execa";
-import { inCheckout } from "../../harness/checkout.ts";
+import { commandOf, fileOf, TOOLS } from "../../harness/tools.ts";
 import { writeJsonFile } from "../../src/cli/json-files.ts";
-import { quoted } from "../../src/common/untrusted-text.ts";
 import type { Judgement } from "../checker/check-run.ts";
 import { describeOp } from "../checker/findings/describe.ts";
 import { titleOf } from "../checker/findings/promises.ts";
@@ -94,12 +93,12 @@ export async function prepareReplay(
   if (violations.length === 0) return null;
 
   // The verdict does not depend on this. If it fails, it says why on stderr.
-  const program = inCheckout("scripts/replay/main.ts");
+  const program = fileOf(TOOLS.replay);
   const options = { nodeOptions: [], stderr: "inherit", reject: false } as const;
   const { failed, stdout } = await execaNode(program, [run, "--for-report"], options);
 
   const inside = relative(process.cwd(), run) || ".";
-  const command = `npm run replay -- ${quoted(inside.startsWith("..") ? resolve(run) : inside)}`;
+  const command = commandOf("replay", inside.startsWith("..") ? resolve(run) : inside);
   return {
     commandOf: (at) => (at === 0 ? command : `${command} --violation ${at + 1}`),
     transitions: failed ? [] : JSON.parse(stdout),

@@ -16,6 +16,7 @@ import { historyOf } from "../history/read-history.ts";
 import { bareManifest, openRun } from "../history/run-folder.ts";
 import { writeReport } from "./index.ts";
 import { pageOf as renderPage } from "./page.tsx";
+import { assertValidReport } from "./report-format.ts";
 
 const MANIFEST: RunManifest = {
   format: "zoetrope-history",
@@ -80,13 +81,9 @@ async function report(
     const narrative = readFileSync(join(folder, "narrative.txt"), "utf8");
     const smallest = join(folder, "smallest.jsonl");
     const alone = existsSync(smallest) ? checkRun(openRun(smallest)) : null;
-    return {
-      page,
-      narrative,
-      files,
-      alone,
-      data: JSON.parse(readFileSync(join(folder, "report.json"), "utf8")),
-    };
+    const data = JSON.parse(readFileSync(join(folder, "report.json"), "utf8"));
+    assertValidReport(data);
+    return { page, narrative, files, alone, data };
   } finally {
     rmSync(folder, { recursive: true });
   }

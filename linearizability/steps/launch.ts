@@ -6,7 +6,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as S from "effect/Schema";
 import { execa, execaSync } from "execa";
-import { type Modules, toolsWithBuild } from "../../harness/kept-builds.ts";
+import { BUILD_MISSING, type Modules, toolsWithBuild } from "../../harness/kept-builds.ts";
 import { RECORDINGS } from "../../harness/processes/recorded-states.ts";
 import { type RunFolder, serverPath } from "../history/run-folder.ts";
 import { CheckedSteps } from "./result.ts";
@@ -46,12 +46,11 @@ function prepare({ folder, manifest }: RunFolder): Modules | StepCheck | null {
     return { result: "not checked", why: `server ${missing} has no recordings` };
   }
 
-  const why = "the build that made the run is not on this machine";
-  return toolsWithBuild(manifest.build) ?? { result: "not checked", why };
+  return toolsWithBuild(manifest.build) ?? { result: "not checked", why: BUILD_MISSING };
 }
 
 function argsOf(modules: Modules, run: RunFolder): string[] {
-  return [join(modules.folder, "linearizability/steps/main.ts"), "--", run.folder!];
+  return [modules.fileOf("linearizability/steps/main.ts"), "--", run.folder!];
 }
 
 interface Ended {

@@ -49,9 +49,9 @@ export function processesOf({ folder, manifest }: RunFolder): RecordedProcess[] 
   throw new UsageError(
     manifest.promises === "zookeeper"
       ? `The servers of this run were not Zoetrope's own, but "${manifest.system}". Only servers ` +
-          "that npm run faults starts from a build of Zoetrope can be recorded and replayed."
+          "that a fault run starts from a build of Zoetrope can be recorded and replayed."
       : `${folder} has no recordings. They were removed, or its servers are older than this ` +
-          "command. Repeat the run with npm run faults.",
+          "command. Repeat the run.",
   );
 }
 

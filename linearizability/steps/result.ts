@@ -13,14 +13,14 @@ export const WrongStep = S.Struct({
 
   /** Such as "2.1.70": the 70th step of the first process of server 2. */
   name: S.String,
-  server: S.Number,
+  server: S.Finite,
 
   /** In ms since 1970. */
-  atMs: S.Number,
+  atMs: S.Finite,
 
   /** The session and the txn that `detail` names, if any. */
   session: S.NullOr(S.String),
-  zxid: S.NullOr(S.Number),
+  zxid: S.NullOr(S.Finite),
 
   /** The type of the step's input, such as SOCKET_DATA. */
   input: S.String,
@@ -34,18 +34,18 @@ export const WrongStep = S.Struct({
 export type WrongStep = typeof WrongStep.Type;
 
 export const CheckedSteps = S.Struct({
-  processes: S.Number,
+  processes: S.Finite,
 
   /** The steps that were checked against the rules, and those also checked against the proof. */
-  steps: S.Number,
-  refinedSteps: S.Number,
+  steps: S.Finite,
+  refinedSteps: S.Finite,
 
   /** What the proof does not cover, as parts of a sentence: "12 moves of sessions". */
   uncovered: S.Array(S.String),
 
   /** By chart and transition: how often the servers have taken it. */
-  taken: S.Record(S.String, S.Record(S.String, S.Number)),
+  taken: S.Record(S.String, S.Record(S.String, S.Finite)),
   wrong: S.NullOr(WrongStep),
-  tookMs: S.Number,
+  tookMs: S.Finite,
 });
 export type CheckedSteps = typeof CheckedSteps.Type;

@@ -2,6 +2,7 @@
  * One recorded process while the check of a run's steps replays it. It passes the process's inputs
  * and effects to those who watch them, and remembers which function has caused each effect.
  */
+import { commandOf } from "../../harness/tools.ts";
 import type { DiskEffect } from "../../src/common/io/disk-io.ts";
 import type { Effect } from "../../src/common/io/inputs-and-effects.ts";
 import type { RecordedTurn } from "../../src/host/recording/format.ts";
@@ -92,7 +93,9 @@ export class WatchedProcess {
       return other.type === "socket.write" && effect.bytes.equals(other.bytes);
     };
     if (effects.length !== recorded.length || !effects.every(isSame)) {
-      throw new Error("The server has other effects than the recorded ones. See npm run replay.");
+      throw new Error(
+        `The server has other effects than the recorded ones. See ${commandOf("replay")}.`,
+      );
     }
 
     // The server uses the memory of its own effects again, but not that of the recorded ones.

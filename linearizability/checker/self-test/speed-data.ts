@@ -5,6 +5,7 @@
 
 import { closeSync, mkdirSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
+import { commandOf } from "../../../harness/tools.ts";
 import {
   HISTORY_FILE,
   HISTORY_FORMAT,
@@ -84,7 +85,7 @@ function writeRun(folder: string, { operations, ...load }: SpeedRun): void {
     format: HISTORY_FORMAT,
     version: HISTORY_VERSION,
     name: "speed",
-    command: "npm run check:linearizability -- --speed",
+    command: commandOf("check:linearizability", "--speed"),
     seed: 1,
     box: "white",
     system: "generated",

@@ -10,6 +10,7 @@ import { Random } from "../../../src/testing/random.ts";
 import { checkForeign, type Foreign, searchOf } from "../../checker/foreign/check-foreign.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
 import type { ModelName } from "../../checker/foreign/read-events.ts";
+import { assertValidReport } from "../report-format.ts";
 import { writeForeignReport } from "./index.ts";
 import { smallestOf } from "./smallest.ts";
 
@@ -51,6 +52,7 @@ async function report(text: string, kind: Foreign) {
     const data = JSON.parse(read("report.json")) as {
       explanation: { expected: string; smallest: { is: string }[] };
     };
+    assertValidReport(data);
     return { page: readFileSync(page, "utf8"), narrative, files, smallest, data };
   } finally {
     rmSync(folder, { recursive: true });

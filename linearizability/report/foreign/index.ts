@@ -5,12 +5,13 @@
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import { quoted } from "../../../src/common/untrusted-text.ts";
+import { commandOf } from "../../../harness/tools.ts";
 import type { BrokenKey, Foreign, ForeignVerdict } from "../../checker/foreign/check-foreign.ts";
 import { describeForeign } from "../../checker/foreign/describe.ts";
 import { printEdn } from "../../checker/foreign/edn.ts";
 import type { ForeignOperation, Value } from "../../checker/foreign/events.ts";
-import { JSON_FILE, NARRATIVE_FILE, PAGE_FILE } from "../index.ts";
+import { NARRATIVE_FILE, PAGE_FILE } from "../index.ts";
+import { type ForeignReportData, writeReportFile } from "../report-format.ts";
 import { explainForeign, type ForeignExplanation } from "./explain-foreign.ts";
 import "../../../harness/pages/jsx.ts";
 
@@ -34,9 +35,8 @@ export async function writeForeignReport(
 
   const smallest = join(folder, `smallest.${kind.format}`);
   writeFileSync(smallest, `${eventsOf(explanation.smallest, kind.format).join("\n")}\n`);
-  const command =
-    `npm run check:linearizability -- --model ${kind.model} --format ${kind.format} ` +
-    quoted(relative(process.cwd(), smallest));
+  const options = ["--model", kind.model, "--format", kind.format];
+  const command = commandOf("check:linearizability", ...options, relative(process.cwd(), smallest));
   const narrative = [...explanation.narrative, `Check these operations alone: ${command}`];
 
   const page = join(folder, PAGE_FILE);
@@ -46,8 +46,7 @@ export async function writeForeignReport(
     await foreignPage(basename(file), kind, verdict, { ...explanation, narrative }, command),
   );
 
-  const data = dataOf(file, kind, verdict, { ...explanation, narrative });
-  writeFileSync(join(folder, JSON_FILE), `${JSON.stringify(data, null, 2)}\n`);
+  writeReportFile(folder, dataOf(file, kind, verdict, { ...explanation, narrative }));
   writeFileSync(join(folder, NARRATIVE_FILE), `${narrative.join("\n")}\n`);
   return { page, narrative };
 }
@@ -58,9 +57,9 @@ function dataOf(
   kind: Foreign,
   { verdict, operations, partitions, broken }: ForeignVerdict & { readonly broken: BrokenKey },
   { smallest, order, culprit, why, expected, actual, narrative }: ForeignExplanation,
-): object {
-  const name = (one: ForeignOperation): object => ({
-    lines: [one.line, one.endLine],
+): ForeignReportData {
+  const name = (one: ForeignOperation) => ({
+    lines: [one.line, one.endLine] as const,
     is: describeForeign(one),
   });
   const placed = order.map((i) => ({ ...name(smallest[i]!), fits: true }));
