@@ -25,7 +25,7 @@ jobs:
     outputs:
       jobs: ${{ steps.plan.outputs.jobs }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: npm ci
@@ -54,59 +54,41 @@ jobs:
       image: node:26-bookworm
       # Tests kill processes, and something has to reap their orphans. strace attaches to running
       # processes. A kubelet needs privileges, and its images cannot be unpacked on the container's
-      # overlay file system. The nemesis full-disk needs privileges to mount a small disk.
-      options: --init --cap-add SYS_PTRACE ${{ (matrix.part == 'kubernetes' || matrix.part == 'fault-injection') && '--privileged --volume /tmp' || '' }}
+      # overlay file system. The same holds for podman. A full disk needs privileges to be mounted.
+      options: --init --cap-add SYS_PTRACE ${{ contains(fromJSON('["deployments", "ensembles", "fault-injection", "kubernetes"]'), matrix.part) && '--privileged --volume /tmp --volume /var/lib/containers' || '' }}
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           # The check `ensembles` builds an earlier commit, and runs it beside this one.
           fetch-depth: ${{ matrix.part == 'ensembles' && '0' || '1' }}
           persist-credentials: false
       # In a container, the checkout belongs to another user. The commit chooses the shard.
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: mamba-org/setup-micromamba@v2
+      - uses: mamba-org/setup-micromamba@v3
       - run: .ci/run --only ${{ matrix.part }} ${{ matrix.options }}
+        env:
+          # These jobs have all that their tests need, so a skipped test is a failure.
+          ALLOW_SKIPS: "no"
+      - name: Keep the runs, with their recordings and reports
+        if: failure()
+        uses: actions/upload-artifact@v7
+        with:
+          name: runs-${{ matrix.part }}-${{ github.run_attempt }}
+          path: |
+            runs
+            !runs/bench/revisions
+          if-no-files-found: ignore
 
   # The README's commands on a real Mac. The job `readme-on-macos` above only emulates one.
   macos:
     runs-on: macos-latest
     timeout-minutes: 45
     steps:
-      - uses: actions/checkout@v5
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-node@v5
+      - uses: actions/setup-node@v7
         with:
           node-version: 26
       - run: npm ci
       - run: npm run check -- --shard 1/1 readme-on-macos
-
-  bench:
-    if: github.event_name == 'pull_request'
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
-    container:
-      image: node:26-bookworm
-      options: --init
-    steps:
-      # This checks out the pull request merged into its base, so the base is the first parent.
-      - uses: actions/checkout@v5
-        with:
-          fetch-depth: 2
-          persist-credentials: false
-      # In a container, the checkout belongs to another user.
-      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: npm ci
-      - name: Compare with the base
-        shell: bash
-        run: npm run --silent bench -- --against HEAD^1 | tee "$RUNNER_TEMP/bench.txt"
-      - name: Show the result in the summary
-        if: ${{ !cancelled() }}
-        shell: bash
-        run: |
-          {
-            echo '### Throughput and latency, compared with the base'
-            echo '```'
-            cat "$RUNNER_TEMP/bench.txt"
-            echo '```'
-          } >> "$GITHUB_STEP_SUMMARY"
