@@ -29,6 +29,11 @@ const BUNDLER = join(ROOT, "node_modules", "rolldown", "bin", "cli.mjs");
 const CONFIGURATION = ["tsconfig.json", "package.json", "bin/build.js"];
 
 const BUNDLE_CONFIG = "scripts/package/bundle.config.ts";
+const BUNDLE_SCRIPTS = [
+  BUNDLE_CONFIG,
+  "scripts/package/bundle-options.ts",
+  "scripts/package/entries.ts",
+];
 const CHART_SOURCES = [
   "spec",
   "src/common/charts",
@@ -45,7 +50,7 @@ const CHART_SOURCES = [
 const PARTS = {
   bundle: {
     what: "the command zoetrope and the package's exports",
-    sources: ["spec", "src", BUNDLE_CONFIG, "scripts/package/entries.ts"],
+    sources: ["spec", "src", ...BUNDLE_SCRIPTS],
     output: "bundle",
     needs: [],
     build: () => run(BUNDLER, "--config", BUNDLE_CONFIG),

@@ -3,7 +3,6 @@
  * the trace. If the model runs production statecharts, the chart viewer above the diagram shows
  * their states step by step.
  */
-import { inCheckout } from "../../harness/checkout.ts";
 import { bundle } from "../../harness/pages/bundle.ts";
 import { htmlDocument, REPORT_STYLE } from "../../harness/pages/document.tsx";
 import {
@@ -28,7 +27,7 @@ export type CounterexamplePage = <State>(
 
 /** Bundles the script once for all pages. */
 export async function counterexamplePages(): Promise<CounterexamplePage> {
-  const script = await bundle(inCheckout("model-tests/model-checker/page/main.tsx"));
+  const script = await bundle("model-tests/model-checker/page/main.tsx");
   const style =
     REPORT_STYLE + SEQUENCE_STYLE + stylesOf("model-tests/model-checker/page/style.css");
 

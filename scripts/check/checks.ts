@@ -261,11 +261,11 @@ const SYSTEMS: readonly Check[] = [
   {
     name: "fault-tools",
     shows: "fault runs work on other systems too, and find known bugs",
-    showsInFull: "they check other people's programs",
+    showsInFull: "they check other people's programs, and run from an installed package",
     seconds: 300,
     tests: { folder: "test/fault-tools" },
     inTurns: ["own-system", "zab"],
-    filesOfFullRun: ["programs"],
+    filesOfFullRun: ["programs", "installed"],
   },
   {
     name: "ensembles",

@@ -5,22 +5,14 @@
  *
  * The output depends only on the sources and the coverage data.
  */
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { inCheckout } from "../../harness/checkout.ts";
-import { bundle } from "../../harness/pages/bundle.ts";
-import {
-  type StoredChartData,
-  stylesOf,
-  viewerDocument,
-} from "../../harness/pages/viewer-document.tsx";
+import type { StoredChartData } from "../../harness/pages/viewer-document.tsx";
 import { charts } from "../../spec/charts.ts";
 import { readJsonFile } from "../../src/cli/json-files.ts";
 import type { Chart, View } from "../../src/web/viewer/chart-data.ts";
 import { serializeActions, serializeChart, serializeLayout } from "./chart-data.ts";
 import { drawnChart } from "./chart-model.ts";
 import { COVERAGE_FILE, CoverageData, coverageOf, NO_COVERAGE } from "./coverage.ts";
-import { exportsOf } from "./exports/exports.ts";
 import { gallery } from "./gallery.ts";
 import { type Placed, place } from "./layout.ts";
 import { legendMachine, legendSources } from "./legend.ts";
@@ -31,6 +23,7 @@ import { layoutsOf } from "./overview/layouts.ts";
 import { overviewSvg } from "./overview/svg.tsx";
 import { SpecPlaces } from "./spec-places.ts";
 import { detailSvg } from "./svg.tsx";
+import { viewerFiles } from "./viewer-files.ts";
 import { figureOfView, VIEWS } from "./views.ts";
 import { simulateFailover } from "./zab/failover.ts";
 import { sequenceSvg } from "./zab/sequence.tsx";
@@ -128,30 +121,4 @@ export async function drawnFiles(
   for (const [name, text] of await viewerFiles(chartData)) files.set(name, text);
 
   return { layouts, details, files };
-}
-
-/** The viewer's page, and the exports that it offers. It expects the pictures in its folder. */
-export async function viewerFiles(chartData: StoredChartData): Promise<Map<string, string>> {
-  const files = new Map<string, string>();
-  for (const view of VIEWS) {
-    for (const [ending, text] of exportsOf(view)) files.set(`${view.name}.${ending}`, text);
-  }
-
-  const script = await bundle(inCheckout("scripts/diagrams/page/main.tsx"));
-  const style = stylesOf("src/web/player/style.css", "scripts/diagrams/page/style.css");
-  files.set(
-    "index.html",
-    viewerDocument({ title: "Zoetrope: the charts", style, ...script }, chartData),
-  );
-  return files;
-}
-
-/** Replaces the content of a directory. */
-export function writeFiles(
-  directory: string,
-  files: Iterable<readonly [name: string, content: string]>,
-): void {
-  rmSync(directory, { recursive: true, force: true });
-  mkdirSync(directory, { recursive: true });
-  for (const [name, content] of files) writeFileSync(join(directory, name), content);
 }

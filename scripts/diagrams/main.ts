@@ -14,7 +14,8 @@ const command = commandLine(
 );
 
 await runTool(command, async () => {
-  const { COMMITTED, drawnFiles, writeFiles } = await import("./files.ts");
+  const { COMMITTED, drawnFiles } = await import("./files.ts");
+  const { writeFiles } = await import("./viewer-files.ts");
 
   console.log("Drawing the charts. Those that have changed take a few seconds each.");
   let isComplete = true;

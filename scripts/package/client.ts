@@ -11,6 +11,8 @@ import { chunksOf, type Entry, EXPORTS } from "./entries.ts";
 /** The source of the package's README.md. */
 export const CLIENT_README = "scripts/package/client-readme.md";
 
+const GUIDE = "docs/guide";
+
 /** Code that the bundler generates, and that the CommonJS modules require. */
 const COMMONJS_HELPERS = "build/_virtual/_rolldown";
 
@@ -40,6 +42,7 @@ export async function writeClientPackage(output: string): Promise<void> {
   }
 
   cpSync(inCheckout(COMMONJS_HELPERS), join(output, COMMONJS_HELPERS), { recursive: true });
+  cpSync(inCheckout(GUIDE), join(output, GUIDE), { recursive: true });
   cpSync(inCheckout(CLIENT_README), join(output, "README.md"));
 
   // The package depends only on what its own modules import.
@@ -60,7 +63,7 @@ export async function writeClientPackage(output: string): Promise<void> {
     types,
     typesVersions: { "*": { recipes: typesVersions["*"].recipes } },
     exports: { ".": exports["."], "./recipes": exports["./recipes"] },
-    files: ["build"],
+    files: ["build", GUIDE],
     dependencies: Object.fromEntries(imported),
   };
   writeFileSync(join(output, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);

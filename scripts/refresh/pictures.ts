@@ -33,7 +33,8 @@ export const PICTURES: readonly Picture[] = [
     ending: "png",
     shows: "the leader's chart in the viewer, with the commit rule",
     async take(page, path) {
-      const { drawnFiles, writeFiles } = await import("../diagrams/files.ts");
+      const { drawnFiles } = await import("../diagrams/files.ts");
+      const { writeFiles } = await import("../diagrams/viewer-files.ts");
       writeFiles(inCheckout("build/charts"), (await drawnFiles()).files);
       const selection = `#leader/${encodeURIComponent("leading.broadcast ACK")}`;
 

@@ -6,7 +6,8 @@ import { least, sum } from "d3-array";
 import { execaNode } from "execa";
 import { fingerprintOf } from "../../harness/build-fingerprint.ts";
 import { inCheckout } from "../../harness/checkout.ts";
-import { toolsWithBuild } from "../../harness/kept-builds.ts";
+import { BUILD_MISSING, toolsWithBuild } from "../../harness/kept-builds.ts";
+import { commandOf, TOOLS } from "../../harness/tools.ts";
 import {
   newestRuns,
   openRun,
@@ -55,7 +56,8 @@ export async function replayRuns(given: readonly string[], options: Options): Pr
   }
 
   const runs = given.length > 0 ? given : newestRuns("runs", "runs/demo");
-  if (runs.length === 0) throw new UsageError("There is no run under runs. Try npm run faults.");
+  if (runs.length === 0)
+    throw new UsageError(`There is no run under runs. Try ${commandOf("faults")}.`);
 
   let exitCode = 0;
   for (const path of runs) exitCode = Math.max(exitCode, await replayRun(path, options));
@@ -122,7 +124,7 @@ async function replayRun(path: string, options: Options): Promise<number> {
 
   if (subject) printStory(subject, told, { originMs, hasTransitions: !!options.transitions });
   if (startedAt === undefined)
-    say("To follow a violation, run npm run check:linearizability first.");
+    say(`To follow a violation, run ${commandOf("check:linearizability")} first.`);
   if (!options.inspect) return 0;
 
   const step = culprit ?? told[0];
@@ -135,8 +137,8 @@ async function replayWithRecordedCode(run: RunFolder, options: Options): Promise
   using modules = toolsWithBuild(run.manifest.build ?? "");
   if (modules === null) {
     throw new UsageError(
-      "The build that made this run is not on this machine. Replay the run where it was made, " +
-        "or add --code checkout to run this checkout's code on its inputs.",
+      `The run cannot be replayed, because ${BUILD_MISSING}. Replay it where it was made, ` +
+        "or add --code checkout to run the code that is here on its inputs.",
     );
   }
 
@@ -150,7 +152,7 @@ async function replayWithRecordedCode(run: RunFolder, options: Options): Promise
   ];
 
   if (!forReport) warn("The servers run the code that made this run, and not this checkout's.");
-  const program = join(modules.folder, "scripts/replay/main.ts");
+  const program = modules.fileOf(TOOLS.replay);
   const { exitCode = 2 } = await execaNode(program, [...args, "--", run.folder!], {
     stdio: "inherit",
     reject: false,

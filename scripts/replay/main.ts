@@ -1,11 +1,12 @@
 /** `npm run replay`: runs the servers of a fault run again, on their recorded inputs. */
 import { Option } from "@commander-js/extra-typings";
+import { prefixOf } from "../../harness/tools.ts";
 import { commandLine, integer, runTool } from "../../src/cli/command-line.ts";
 import "../../linearizability/steps/transitions.ts";
 import "../../harness/pages/jsx.ts";
 
 const command = commandLine(
-  "npm run replay --",
+  prefixOf("replay"),
   `Runs the servers of a fault run again in this process, on the inputs that they recorded. It
   prints the step that has caused the first violation of the run's report, and the steps that led to
   it. If you have changed the code since the run, it prints the first step whose effects differ. For
@@ -13,7 +14,7 @@ const command = commandLine(
 
   Exit code: 0 all effects are the recorded ones, 1 they differ, 2 the run cannot be replayed.`,
 )
-  .argument("[runs...]", "folders of runs; default: the latest of npm run faults or demo:violation")
+  .argument("[runs...]", "folders of runs; default: the latest runs")
   .option("--violation <n>", "follow the nth violation of the report", integer(1), 1)
   .option(
     "--transitions",

@@ -109,7 +109,7 @@ export function storyOf(
 
 /** Writes the viewer of charts into a report's folder, and links to the transitions in it. */
 export async function linksOf(told: readonly Told[], report: string): Promise<TransitionLink[]> {
-  const { viewerFiles, writeFiles } = await import("../diagrams/files.ts");
+  const { viewerFiles, writeFiles } = await import("../diagrams/viewer-files.ts");
   const chartData = { ...allChartData(), files: {} };
   writeFiles(join(report, VIEWER), await viewerFiles(chartData));
   cpSync(inCheckout("docs/charts"), join(report, VIEWER), { recursive: true, force: false });

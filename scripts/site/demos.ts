@@ -5,16 +5,15 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { historyPage } from "../../bench/comparison/comparison-page.tsx";
-import { BASELINE } from "../../bench/paths.ts";
-import { Baseline } from "../../bench/results.ts";
+import { readHistory } from "../../bench/history/history.ts";
+import { trendPage } from "../../bench/history/trend.tsx";
 import { inCheckout } from "../../harness/checkout.ts";
 import { CHART_DATA_FILE } from "../../harness/pages/viewer-document.tsx";
 import { checkRun } from "../../linearizability/checker/check-run.ts";
 import { openRun, reportPath } from "../../linearizability/history/run-folder.ts";
 import { writeReport } from "../../linearizability/report/index.ts";
-import { readJsonFile } from "../../src/cli/json-files.ts";
-import { COMMITTED, viewerFiles } from "../diagrams/files.ts";
+import { COMMITTED } from "../diagrams/files.ts";
+import { viewerFiles } from "../diagrams/viewer-files.ts";
 import { writeFolder } from "./generator.ts";
 import { type Files, type Page, SiteError } from "./page.ts";
 import { linkTo } from "./parts.ts";
@@ -57,8 +56,8 @@ const DEMOS = [
     file: "app/bench.html",
     title: "The history of the bench",
     text:
-      "Are reads as fast as last month? See also [how we measure](../benchmarks.md), " +
-      "and [the results beside Apache ZooKeeper](../evidence/benchmarks.md).",
+      "Each run of the bench adds to a history. Here it measured three commits, and we planted a " +
+      "slowdown in the second. See also [how we measure](../benchmarks.md), and [the results beside Apache ZooKeeper](../evidence/benchmarks.md).",
   },
 ];
 
@@ -85,7 +84,7 @@ export const DEMO_PAGES: readonly Page[] = DEMOS.map(({ name, file, title, text 
 export async function demoFiles(say: (step: string) => void): Promise<Files> {
   const files: Files = new Map();
   files.set("app/lab.html", readFileSync(inCheckout("build/web/lab.html")));
-  files.set("app/bench.html", historyPage(readJsonFile(Baseline, BASELINE)));
+  files.set("app/bench.html", trendPage(readHistory(inCheckout("scripts/site/recorded/bench"))));
 
   // The build has laid out the charts already, and the pictures are committed.
   const chartData = JSON.parse(readFileSync(CHART_DATA_FILE, "utf8"));

@@ -61,8 +61,8 @@ const FEATURES = [
   {
     title: "Track performance",
     details:
-      "The bench compares a change with its parent commit. A slower commit becomes the baseline " +
-      "only with a written reason.",
+      "The bench compares a change with the commit before it, and shows the trend of throughput " +
+      "and latency over all its runs.",
     link: "/demo/bench",
     linkText: "See the history",
   },

@@ -103,8 +103,9 @@ const COMMANDS: Readonly<Record<string, Entry>> = {
   help: ["show this text, or the options of a command", async () => helpCommand],
 };
 
-/** Scripts of package.json that people may take for commands. The package lacks their code. */
-const TOOLS_OF_A_CLONE = ["faults", "check:linearizability", "replay", "bench", "diagrams", "lab"];
+// People may take these scripts of package.json for commands, but this package lacks their code.
+const IN_TOOLS_PACKAGE = ["faults", "check:linearizability", "replay", "bench"];
+const TOOLS_OF_A_CLONE = ["diagrams", "lab"];
 
 const summaries = Object.entries(COMMANDS).map(([name, [summary]]) => [name, summary]);
 
@@ -137,6 +138,12 @@ const helpCommand = runnable(
 /** Loads and runs the named command, and returns its exit code. Without a name, prints the help. */
 async function run(name: string | undefined, args: readonly string[]): Promise<number> {
   if (name === undefined) return program.help();
+  if (IN_TOOLS_PACKAGE.includes(name)) {
+    throw new UsageError(
+      `${name} is in the package zoetrope-tools. Install that (docs/guide/ci.md), and run: npx ` +
+        `zoetrope-tools ${name}\nIn a clone, run: npm run ${name}`,
+    );
+  }
   if (TOOLS_OF_A_CLONE.includes(name)) {
     throw new UsageError(
       `${name} is not a command of zoetrope. It needs a clone of Zoetrope's repository, in which ` +

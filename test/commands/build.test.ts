@@ -31,6 +31,7 @@ const FILES = {
   "model-tests/model-based/untaken.ts": "",
   "scripts/diagrams/layout.ts": "",
   "scripts/package/bundle.config.ts": "",
+  "scripts/package/bundle-options.ts": "",
   "scripts/package/entries.ts": "",
   "scripts/web/write-pages.ts": "",
   [BUNDLER]: "",

@@ -222,16 +222,6 @@ test.each([
   });
 });
 
-test("the documented call of the checker prints what its comment says", async () => {
-  const page = readFileSync(inCheckout("docs/history-format.md"), "utf8");
-  const [, code, printed] = /```js\n(.*?\/\/ (.*?)\n)```/s.exec(page)!;
-
-  const { stdout } = await execa("node", ["--input-type=module", "-e", code!], {
-    cwd: inCheckout("."),
-  });
-  expect(stdout).toBe(printed);
-});
-
 test("the demo ends in the report of a violation, which the list of all runs links to", async () => {
   const out = join(folder, "demo");
   const { stdout, exitCode } = await execa(

@@ -240,6 +240,23 @@ test("the types are valid in strict TypeScript", async () => {
   expect(await compile("--lib", "es2022,esnext.disposable", "user.mts")).toBe("");
 });
 
+test("it has the pages that its README and its messages refer to", () => {
+  const code = shipped().flatMap((file) => (file.endsWith(".js") ? `build/${file}` : []));
+  const pages = ["README.md", ...code].flatMap(
+    (file) => readFileSync(join(installed, file), "utf8").match(/docs\/[\w/-]+\.md/g) ?? [],
+  );
+
+  expect(pages).toContain("docs/guide/troubleshoot.md");
+  expect(pages.filter((page) => !existsSync(join(installed, page)))).toEqual([]);
+});
+
+test("without its build, the command says so", async () => {
+  cpSync(join(installed, "bin"), join(place, "unbuilt/bin"), { recursive: true });
+  const { exitCode, stderr } = await execa(join(place, "unbuilt/bin/zoetrope"), { reject: false });
+  expect(stderr).toMatch(/^Zoetrope was installed without its build/);
+  expect(exitCode).toBe(1);
+});
+
 test("the command runs", async () => {
   const { stdout } = await execa(join(project, "node_modules", ".bin", "zoetrope"), ["version"], {
     cwd: project,

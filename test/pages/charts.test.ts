@@ -12,7 +12,8 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { inCheckout } from "../../harness/checkout.ts";
 import { CheckoutCopy } from "../../harness/checkout-copy.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
-import { drawnFiles, writeFiles } from "../../scripts/diagrams/files.ts";
+import { drawnFiles } from "../../scripts/diagrams/files.ts";
+import { writeFiles } from "../../scripts/diagrams/viewer-files.ts";
 import { VIEWS } from "../../scripts/diagrams/views.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;

@@ -1,5 +1,5 @@
 /** Builds the site with `npm run docs`, and uses it in a real browser below a base path. */
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa, execaNode } from "execa";
 import { type Browser, chromium, type Page } from "playwright-core";
@@ -150,10 +150,10 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
   });
 
   test("the history of the bench has a point for every recorded commit", async () => {
-    const { recorded } = JSON.parse(readFileSync(inCheckout("bench/baseline.json"), "utf8"));
+    const recorded = readdirSync(inCheckout("scripts/site/recorded/bench"));
     await open("demo/bench.html");
 
-    const points = frame().locator("figure", { hasText: "reads only" }).locator("circle");
+    const points = frame().locator("figure", { hasText: "reads only" }).locator("circle title");
     await expect.poll(() => points.count()).toBe(recorded.length);
   });
 

@@ -1,7 +1,6 @@
 /** The package works outside the clone, from a git URL as from `npm pack`. */
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
@@ -10,15 +9,12 @@ import { freePorts } from "../../harness/processes/ports.ts";
 import { HANG_MS } from "../../harness/processes/until.ts";
 import { casesInTurn } from "../../harness/shard.ts";
 import { temporaryDirectory } from "../../harness/temporary-directory.ts";
+import { commitAll, copySources } from "./sources.ts";
 
 /** Each turns a folder with the sources into an argument of `npm install`. */
 const WAYS = {
   async git(cwd: string): Promise<string> {
-    const author = ["-c", "user.name=Nobody", "-c", "user.email=nobody@localhost"];
-    await execa("git", ["init"], { cwd });
-    await execa("git", ["add", "--all"], { cwd });
-    await execa("git", [...author, "commit", "--no-gpg-sign", "--message=Sources"], { cwd });
-    return `git+${pathToFileURL(cwd)}`;
+    return `git+${(await commitAll(cwd)).url}`;
   },
 
   async pack(cwd: string): Promise<string> {
@@ -33,16 +29,14 @@ test.for(casesInTurn(["git", "pack"] as const))(
   async (way) => {
     const place = temporaryDirectory();
     const sources = join(place, "sources");
-    const { stdout: files } = await execa("git", ["ls-files"], {
-      cwd: inCheckout("."),
-      lines: true,
-    });
-    for (const file of files) cpSync(inCheckout(file), join(sources, file));
+    await copySources(sources);
 
     const cwd = join(place, "my project");
     mkdirSync(cwd);
     writeFileSync(join(cwd, "package.json"), "{}");
-    await execa("npm", ["install", "--no-audit", await WAYS[way](sources)], { cwd });
+    await execa("npm", ["install", "--no-audit", "--allow-git=root", await WAYS[way](sources)], {
+      cwd,
+    });
 
     const [port] = await freePorts(1);
     const args = ["start", "--servers=1", `--client-port=${port}`];
