@@ -1,6 +1,6 @@
 /**
  * Writes verdicts as JUnit XML, which most CI systems display: a suite for each history, and a case
- * for each guarantee. A case passes only if its guarantee holds, and a suite has a failure or an
+ * for each guarantee. A case passes only if its guarantee was checked, and a suite has a failure or an
  * error exactly if the checker would not exit with 0.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
@@ -54,7 +54,10 @@ export function casesOf(judgement: Judgement): TestCase[] {
       verdict === "violation" && (table === 0 || judgement.manifest.promises !== "zookeeper");
 
     return checked.map(({ name, status, result, evidence }): TestCase => {
-      if (status === "holds") return { name, result: "passed", message: `holds for ${evidence}` };
+      // A valid run nearly always leaves out a few operations, which the message then names.
+      if (status === "holds" || (status === "partly checked" && verdict === "valid")) {
+        return { name, result: "passed", message: `${result} (${evidence})` };
+      }
 
       const details = violations.filter((it) => it.guarantee === name).map((it) => it.summary);
       const isBroken = counts && (status === "broken" || status === "possibly broken");

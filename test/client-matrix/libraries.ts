@@ -56,7 +56,7 @@ export const LIBRARIES: readonly Library[] = [
   {
     name: "node-zookeeper-client",
     lacks: ["TLS", "SASL", "read-only mode"],
-    prepare: () => prepareNode("node-zookeeper-client 1.1.3", "node-zookeeper-client-main.ts"),
+    prepare: () => prepareNode("node-zookeeper-client 1.2.1", "node-zookeeper-client-main.ts"),
   },
   {
     name: "go",
