@@ -76,6 +76,20 @@ describe("a watch that fires properly", () => {
   });
 });
 
+test("a true event may follow the response to closeSession, as it does in Apache ZooKeeper", () => {
+  const judgeEvent = (type: string) =>
+    judge(
+      call(1, "create", { path: "/a", data: "0" }, { zxid: 1 }),
+      call(2, "getData", { path: "/a", watch: true }, { zxid: 1, res: { data: "0" } }),
+      call(2, "closeSession", {}, { zxid: 2 }),
+      call(1, "setData", { path: "/a", data: "1" }, { zxid: 3 }),
+      { kind: "event", proc: 2, type, path: "/a" },
+    );
+
+  expect(judgeEvent("dataChanged").violations).toEqual([]);
+  expect(judgeEvent("deleted").verdict).toBe("violation");
+});
+
 test("an unanswered multi may create a znode and change it", () => {
   const ops = [
     { op: "create", args: { path: "/a", data: "first" } },

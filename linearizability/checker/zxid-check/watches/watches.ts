@@ -403,7 +403,9 @@ class WatchCheck {
         this.#onRemoval(client, i);
         return;
       case Op.closeSession:
-        client.watches.clear();
+        // Apache ZooKeeper keeps the watches until the connection closes, which is a moment later.
+        if (this.#servers.isZoetrope) client.watches.clear();
+
         // Changes by the close itself need not be reported.
         for (const watch of client.overdue) if (watch.due < zxid) this.#lost.push(watch);
         client.overdue.length = 0;
