@@ -29,8 +29,8 @@ await runTool(command, (given) => {
 
   if (IS_PACKAGE) {
     throw new UsageError(
-      "Name your servers with --connect. To compare commits, or to start servers, the bench needs " +
-        "a clone of Zoetrope's repository: run npm ci there, and then npm run bench.",
+      "Name your servers with --connect. To compare commits, or to start servers, the bench " +
+        "needs a clone of Zoetrope's repository: run npm ci there, and then npm run bench.",
     );
   }
 

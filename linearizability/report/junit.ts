@@ -79,7 +79,7 @@ export function writeJUnit(file: string, suites: readonly TestSuite[]): void {
   const all = suites.flatMap(({ cases }) => cases);
   const root = h("testsuites", countsOf(all), suites.map(suiteElement));
 
-  // The renderer escapes for HTML. XML also forbids control characters, two noncharacters, and "]]>".
+  // The renderer escapes for HTML. XML also forbids controls, two noncharacters, and "]]>".
   const xml = escapeLines(renderToString(root))
     .replace(/[\uFFFE\uFFFF]/g, "\uFFFD")
     .replaceAll("]]>", "]]&gt;");

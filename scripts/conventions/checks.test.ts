@@ -92,17 +92,18 @@ test("prepare builds for npm pack and for an install from git, but not for npm c
   const cwd = inCheckout(".");
 
   // Without a PATH, the first program of the build is not found.
-  const builds = (command: string, from: string) =>
+  const builds = (command: string) =>
     execaSync("/bin/sh", ["-c", scripts["prepare"]], {
       cwd,
-      env: { npm_command: command, INIT_CWD: from, PATH: "/nowhere" },
+      env: { npm_command: command, INIT_CWD: cwd, PATH: "/nowhere" },
       reject: false,
     }).failed;
 
-  expect(builds("ci", cwd)).toBe(false);
-  expect(builds("install", cwd)).toBe(false);
-  expect(builds("pack", cwd)).toBe(true);
-  expect(builds("install", "/")).toBe(true);
+  expect(builds("ci")).toBe(false);
+  expect(builds("pack")).toBe(true);
+
+  // pnpm builds a package from git with a plain npm install in its folder.
+  expect(builds("install")).toBe(true);
 });
 
 const FOLDERS = CHECKS.flatMap((check) => {

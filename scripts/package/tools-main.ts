@@ -1,4 +1,4 @@
-/** The command of the package zoetrope-tools: it starts one tool, as an npm script does in a clone. */
+/** The command of the package zoetrope-tools. It starts one tool, as an npm script would. */
 import { pathToFileURL } from "node:url";
 import { Argument } from "@commander-js/extra-typings";
 import { fileOf, TOOLS, type Tool } from "../../harness/tools.ts";

@@ -56,8 +56,9 @@ const DEMOS = [
     file: "app/bench.html",
     title: "The history of the bench",
     text:
-      "Each run of the bench adds to a history. Here it measured three commits, and we planted a " +
-      "slowdown in the second. See also [how we measure](../benchmarks.md), and [the results beside Apache ZooKeeper](../evidence/benchmarks.md).",
+      "Each run of the bench adds to a history. Here it measured three commits, and we planted " +
+      "a slowdown in the second. See also [how we measure](../benchmarks.md), and " +
+      "[the results beside Apache ZooKeeper](../evidence/benchmarks.md).",
   },
 ];
 
