@@ -142,7 +142,8 @@ function Intervals({ changes }: { readonly changes: readonly Change[] }) {
             text: (change: Change) => `${percent(change.change)} (${intervalText(change)}) ▸`,
             textAnchor: "end",
             fill: "var(--ink)",
-            stroke: "var(--paper)",
+            stroke: "var(--card)",
+            strokeWidth: 8,
           }),
         ]}
       />

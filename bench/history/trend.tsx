@@ -1,7 +1,14 @@
 /** The sections of the bench's page that show its history: plots over the commits, and a table. */
 import { dot, line, link, ruleY } from "@observablehq/plot";
 import { sort, union } from "d3-array";
-import { Figure, htmlDocument, Legend, Section, Table } from "../../harness/pages/document.tsx";
+import {
+  Figure,
+  htmlDocument,
+  Legend,
+  Section,
+  Swatch,
+  Table,
+} from "../../harness/pages/document.tsx";
 import { Plot } from "../../harness/pages/plot.ts";
 import { FIGURES, HEADLINES } from "../comparison/figures.ts";
 import { percent } from "../comparison/statistics.ts";
@@ -14,19 +21,22 @@ const MACHINE_COLOURS = ["var(--blue)", "var(--orange)", "var(--good)", "var(--s
 /** The axis has room for the names of this many commits. */
 const MAX_TICKS = 6;
 
-/** The figures that the table has a column for. */
-const COLUMNS = [
-  "throughput, 90 % reads",
-  "throughput, reads only",
-  "latency of reads, p50",
-  "latency of reads, p99",
-  "latency of writes, p50",
-  "latency of writes, p99",
-];
+/** The figures that the table has a column for, by the column's heading. */
+const COLUMNS = {
+  "90 % reads": "throughput, 90 % reads",
+  "reads only": "throughput, reads only",
+  "read p50": "latency of reads, p50",
+  "read p99": "latency of reads, p99",
+  "write p50": "latency of writes, p50",
+  "write p99": "latency of writes, p99",
+};
 
 interface Props {
   /** Oldest first. */
   readonly history: readonly PastRun[];
+
+  /** The colour of a run's machine. */
+  colourOf(run: PastRun): string;
 }
 
 /** The history alone, as a self-contained HTML document for the site. */
@@ -39,11 +49,15 @@ export function trendPage(history: readonly PastRun[]): string {
   );
 }
 
-export function Trend({ history }: Props) {
+export function Trend({ history }: Pick<Props, "history">) {
+  const machines = [...union(history.map(({ machine }) => nameOfMachine(machine)))];
+  const colourOf = ({ machine }: PastRun): string =>
+    MACHINE_COLOURS[machines.indexOf(nameOfMachine(machine)) % MACHINE_COLOURS.length]!;
+
   return (
     <>
-      <Plots history={history} />
-      <Runs history={history} />
+      <Plots history={history} colourOf={colourOf} />
+      <Runs history={history} colourOf={colourOf} />
     </>
   );
 }
@@ -64,11 +78,9 @@ function textOf({ value, unit, compared }: PastFigure): string {
 }
 
 /** A plot for each figure of the headlines that some run has measured. */
-function Plots({ history }: Props) {
+function Plots({ history, colourOf }: Props) {
   const runs = sort(history, (run) => (run.commit ?? run).date);
-  const machines = [...union(runs.map(({ machine }) => nameOfMachine(machine)))];
-  const colourOf = (machine: string): string =>
-    MACHINE_COLOURS[machines.indexOf(machine) % MACHINE_COLOURS.length]!;
+  const machines = new Map(runs.map((run) => [nameOfMachine(run.machine), colourOf(run)]));
 
   // The ticks are counted from the right, so that the newest commit always has one.
   const places = [...union(runs.map(placeOf))];
@@ -79,7 +91,7 @@ function Plots({ history }: Props) {
     const points = runs.flatMap((run) => {
       const figure = run.figures.find((it) => it.name === name && Number.isFinite(it.value));
       const machine = nameOfMachine(run.machine);
-      return figure ? { ...figure, place: placeOf(run), machine, colour: colourOf(machine) } : [];
+      return figure ? { ...figure, place: placeOf(run), machine, colour: colourOf(run) } : [];
     });
     if (points.length === 0) return null;
 
@@ -112,27 +124,32 @@ function Plots({ history }: Props) {
       title="History"
       note={
         "A filled dot is a run, and each machine has its own line. The hollow dot is the commit " +
-        "that ran beside it: if both have moved, the machine's speed has changed, and not the " +
-        "code's. A red ring marks a confirmed slowdown, and + a commit with changes."
+        "that ran beside it. Only the distance between the two is due to the code; the machine's " +
+        "speed moves both. A red ring marks a confirmed slowdown, and + a commit with changes."
       }
     >
-      <Legend entries={machines.map((machine) => [machine, colourOf(machine)])} />
+      <Legend entries={[...machines]} />
       <div class="columns">{plots}</div>
     </Section>
   );
 }
 
-function Runs({ history }: Props) {
+function Runs({ history, colourOf }: Props) {
   const rows = history.toReversed().map((run) => {
-    const figures = COLUMNS.map((name) => {
+    const figures = Object.values(COLUMNS).map((name) => {
       const figure = run.figures.find((it) => it.name === name);
       const isWorse = figure?.compared?.verdict === "worse";
       return figure && <span class={isWorse ? "bad" : undefined}>{textOf(figure)}</span>;
     });
 
-    const date = run.date.slice(0, 16).replace("T", " ");
-    const machine = `${nameOfMachine(run.machine)}${run.wasBusy ? " (busy)" : ""}`;
-    return { cells: [date, machine, nameOfCommit(run), run.comparedWith?.slice(0, 8), ...figures] };
+    const when = (
+      <div class="figure" title={nameOfMachine(run.machine)}>
+        <Swatch colour={colourOf(run)} />
+        {run.date.slice(0, 16).replace("T", " ")}
+        {run.wasBusy && <div>on a busy machine</div>}
+      </div>
+    );
+    return { cells: [when, nameOfCommit(run), run.comparedWith?.slice(0, 8), ...figures] };
   });
 
   return (
@@ -141,9 +158,9 @@ function Runs({ history }: Props) {
       note="The newest comes first. A percentage is the change from the commit that ran beside it."
     >
       <Table
-        head={["date (UTC)", "machine", "commit", "beside", ...COLUMNS]}
+        head={["date (UTC)", "commit", "beside", ...Object.keys(COLUMNS)]}
         rows={rows}
-        numbersFrom={4}
+        numbersFrom={3}
       />
     </Section>
   );

@@ -1,7 +1,7 @@
 /**
  * Writes verdicts as JUnit XML, which most CI systems display: a suite for each history, and a case
- * for each guarantee. A case passes only if its guarantee was checked, and a suite has a failure or an
- * error exactly if the checker would not exit with 0.
+ * for each guarantee. A case passes only if its guarantee was checked, and a suite has a failure or
+ * an error exactly if the checker would not exit with 0.
  */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
