@@ -2,6 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { Option } from "@commander-js/extra-typings";
+import { IS_PACKAGE } from "../harness/checkout.ts";
 import { peerOption } from "../harness/processes/system.ts";
 import { prefixOf } from "../harness/tools.ts";
 import {
@@ -98,9 +99,13 @@ const ROUNDS = 5;
 
 const MAX_SEED = 1_000_000;
 
+const ONLY_CONNECT =
+  "This package can measure only running servers: use --connect, and with it --only, --rounds, " +
+  "--seconds and --out. All the rest needs a clone of Zoetrope's repository.\n\n";
+
 export const command = commandLine(
   prefixOf("bench"),
-  `Without options: shows whether your change made the throughput, latency or round trip of a
+  `${IS_PACKAGE ? ONLY_CONNECT : ""}Without options: shows whether your change made the throughput, latency or round trip of a
   read-heavy load worse. Changed files are compared with HEAD, a branch with the commit at
   which it left main, and an unchanged main with a recent commit. That commit is built, and its
   servers alternate with those of the working tree. Takes up to five minutes, and needs an

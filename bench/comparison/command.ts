@@ -7,7 +7,7 @@ import { writeJsonFile } from "../../src/cli/json-files.ts";
 import { addToHistory, type PastRun, pastFigureOf, readHistory } from "../history/history.ts";
 import { HAS_USAGE, NO_USAGE } from "../load/process-usage.ts";
 import type { CompareOptions } from "../options.ts";
-import { CHECKOUT, resultFile } from "../paths.ts";
+import { CHECKOUT, prepareFolder, resultFile } from "../paths.ts";
 import { writeBeside } from "../report/files.ts";
 import { Comparison, thisMachine } from "../results.ts";
 import { type MeasuredSystem, zoetrope } from "../systems/system.ts";
@@ -39,7 +39,8 @@ interface Run extends Omit<PastRun, "comparedWith" | "figures"> {
 export async function compareRevisions(options: CompareOptions): Promise<number> {
   const { against, serverBuild, slowdown } = options;
 
-  // A corrupt history is reported before minutes are spent.
+  // An unusable history is reported before minutes are spent.
+  prepareFolder(options.history);
   const history = readHistory(options.history);
   const choice =
     against === null

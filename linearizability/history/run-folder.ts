@@ -88,13 +88,22 @@ export function runsUnder(folder: string): string[] {
   if (!existsSync(folder) || !statSync(folder).isDirectory()) return [];
 
   const paths = readdirSync(folder).map((name) => join(folder, name));
-  return oldestFirst(paths.filter((path) => existsSync(join(path, HISTORY_FILE))));
+  return oldestFirst(paths.filter(isRunFolder));
+}
+
+export function isRunFolder(path: string): boolean {
+  return markOf(path) !== undefined;
+}
+
+/** The file that shows a folder to be a run. A run without its history is still one. */
+function markOf(folder: string): string | undefined {
+  return [HISTORY_FILE, MANIFEST_FILE].map((name) => join(folder, name)).find(existsSync);
 }
 
 /** Sorts runs by their start. One that does not say when that was counts by its file's time. */
 export function oldestFirst(runs: readonly string[]): string[] {
   return runs
-    .map((run) => ({ run, atMs: startOf(run) ?? statSync(join(run, HISTORY_FILE)).mtimeMs }))
+    .map((run) => ({ run, atMs: startOf(run) ?? statSync(markOf(run)!).mtimeMs }))
     .sort((a, b) => a.atMs - b.atMs)
     .map(({ run }) => run);
 }
@@ -102,6 +111,8 @@ export function oldestFirst(runs: readonly string[]): string[] {
 /** When a run began according to its history, in ms since 1970; null if that does not say. */
 export function startOf(run: string): number | null {
   const file = join(run, HISTORY_FILE);
+  if (!existsSync(file)) return null;
+
   try {
     const [firstLine = ""] = readLines(file);
     return decodeJson(Header, firstLine, file, 1).startedAt || null;
@@ -116,7 +127,7 @@ export function newestRuns(...folders: readonly string[]): string[] {
   const runs = oldestFirst(folders.flatMap(runsUnder));
   const batchOf = (path: string): string => {
     try {
-      return openRun(path).manifest.batch ?? path;
+      return readManifest(join(path, MANIFEST_FILE), path).batch ?? path;
     } catch (error) {
       if (error instanceof FileFormatError) return path;
       throw error;

@@ -2,7 +2,7 @@
  * Writes the report of a checked run into a folder: an HTML page, a short text for terminals (the
  * narrative), the same results as JSON, and for each violation the smallest history that shows it.
  */
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { pathToFileURL } from "node:url";
 import { commandOf } from "../../harness/tools.ts";
@@ -17,7 +17,7 @@ import { operationOf, summaryOf } from "../checker/verdict/summary.ts";
 import { type Explanation, explain } from "./explain.ts";
 import { type ChartsOf, replayLinkOf, writeReplay } from "./replay-page.ts";
 import { prepareReplay } from "./replay-subjects.ts";
-import { type RunReport, writeReportFile } from "./report-format.ts";
+import { JSON_FILE, type RunReport, writeReportFile } from "./report-format.ts";
 import "../../harness/pages/jsx.ts";
 
 export const PAGE_FILE = "index.html";
@@ -31,6 +31,13 @@ export interface Report {
 
   /** The text below the title of the first violation; null if there is none. */
   readonly narrative: readonly string[] | null;
+}
+
+/** Removes an earlier verdict, which would otherwise outlive a check that writes no report. */
+export function withdrawReport(folder: string): void {
+  for (const name of [PAGE_FILE, JSON_FILE, NARRATIVE_FILE]) {
+    if (existsSync(join(folder, name))) rmSync(join(folder, name));
+  }
 }
 
 /**

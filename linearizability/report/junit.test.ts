@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import { execaNode } from "execa";
@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { inCheckout } from "../../harness/checkout.ts";
 import { temporaryDirectory } from "../../harness/temporary-directory.ts";
 import { DOCUMENTED, STRONGER } from "../checker/findings/promises.ts";
+import { bareManifest } from "../history/run-folder.ts";
 
 const HOSTILE = "</failure>&]]>\u0000\uFFFF\uD800";
 
@@ -62,4 +63,40 @@ test("each input is a suite, whose cases agree with its verdict", { timeout: 60_
   });
   expect(wrong).toMatchObject({ "read committed": "failure", "linearizable writes": "skipped" });
   expect(unreadable).toEqual({ verdict: "error" });
+});
+
+const check = (cwd: string, ...args: string[]) =>
+  execaNode(inCheckout("linearizability/main.ts"), args, { cwd, reject: false });
+
+test("a run that has lost its history fails the check, and keeps no verdict", {
+  timeout: 60_000,
+}, async () => {
+  const cwd = temporaryDirectory();
+  for (const run of ["runs/a", "runs/b"]) {
+    mkdirSync(join(cwd, run), { recursive: true });
+    writeFileSync(join(cwd, run, "history.jsonl"), history("x"));
+    writeFileSync(join(cwd, run, "run.json"), JSON.stringify(bareManifest(run)));
+  }
+  expect((await check(cwd, "runs")).exitCode).toBe(0);
+
+  rmSync(join(cwd, "runs/b/history.jsonl"));
+  expect(await check(cwd, "runs")).toMatchObject({
+    exitCode: 2,
+    stdout: expect.stringContaining("unknown: runs/b"),
+  });
+  expect(existsSync(join(cwd, "runs/b/report/report.json"))).toBe(false);
+});
+
+test("--junit neither replaces a history, nor passes without a run", {
+  timeout: 60_000,
+}, async () => {
+  const cwd = temporaryDirectory();
+  for (const name of ["1", "2"]) writeFileSync(join(cwd, name), history("x"));
+
+  expect((await check(cwd, "--junit", "1", "2")).stderr).toContain("--junit would replace 1.");
+  expect(readFileSync(join(cwd, "1"), "utf8")).toBe(history("x"));
+  expect(await check(cwd, "--junit", "junit.xml")).toMatchObject({
+    exitCode: 2,
+    stderr: expect.stringContaining("There is no run under runs."),
+  });
 });

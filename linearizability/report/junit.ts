@@ -3,10 +3,11 @@
  * for each guarantee. A case passes only if its guarantee was checked, and a suite has a failure or
  * an error exactly if the checker would not exit with 0.
  */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { type ComponentChild, h } from "preact";
 import { renderToString } from "preact-render-to-string";
+import { UsageError } from "../../src/cli/command-line.ts";
 import { escapeLines } from "../../src/common/untrusted-text.ts";
 import type { Result } from "../checker/check-history.ts";
 import type { Judgement } from "../checker/check-run.ts";
@@ -72,6 +73,18 @@ export function casesOf(judgement: Judgement): TestCase[] {
   const { result, text, failure } = program;
   const details = failure?.output ?? [];
   return [...cases, { name: "program", result: OF_PROGRAM[result], message: text, details }];
+}
+
+/**
+ * If the name after `--junit` is forgotten, the first history is taken for it.
+ * @throws UsageError if writing the file would destroy something other than XML
+ */
+export function checkJUnitPath(file: string): void {
+  const stats = statSync(file, { throwIfNoEntry: false });
+  const hasContent = stats?.isDirectory() || (stats?.isFile() && stats.size > 0);
+  if (!hasContent || (stats?.isFile() && file.endsWith(".xml"))) return;
+
+  throw new UsageError(`--junit would replace ${file}. Name a new file, or one that ends in .xml.`);
 }
 
 /** Creates the file's folder if necessary. */
