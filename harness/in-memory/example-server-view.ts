@@ -144,6 +144,7 @@ export function exampleServer(
     }),
     chartSteps: () => ({
       written: 2000,
+      lastChanges: [{ atMs: 5, chart: "recovery", from: "reading", event: "READ", to: "done" }],
       lines: [
         { atMs: 10.25, chart: "peer", from: "recovering", event: "RECOVERED", to: "looking" },
         {

@@ -113,7 +113,11 @@ function viewOf(
       sinceMs: server.peerSinceMs,
       done: peer.done,
     }),
-    chartSteps: () => ({ written: server.trace.written, lines: server.trace.steps() }),
+    chartSteps: () => ({
+      written: server.trace.written,
+      lines: server.trace.steps(),
+      lastChanges: server.trace.lastChanges(),
+    }),
     watchCharts: (stepped) => watchCharts(server, stepped),
     messages: (after) => server.messages.since(after),
 

@@ -5,6 +5,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type Ensemble, startEnsemble } from "../../harness/processes/ensemble.ts";
 import { stretched } from "../../harness/processes/patient-clock.ts";
 import { freePorts } from "../../harness/processes/ports.ts";
+import { atLeastOneIn, testShard } from "../../harness/shard.ts";
 import { connect, type ZooKeeper } from "../../src/client/index.ts";
 
 const executablePath = (await execa("which", ["chromium"], { reject: false })).stdout;
@@ -15,6 +16,7 @@ describe.skipIf(executablePath === "")("the live page of three processes (needs 
   let browser: Browser;
   let page: Page;
   let zk: ZooKeeper;
+  let address: string;
   const errors: string[] = [];
 
   beforeAll(async () => {
@@ -23,6 +25,7 @@ describe.skipIf(executablePath === "")("the live page of three processes (needs 
     ensemble = await startEnsemble({
       servers: 3,
       ownSettings: ({ id }) => [
+        "snapCount=2",
         "admin.enableServer=true",
         "admin.serverAddress=127.0.0.1",
         `admin.serverPort=${ports[id - 1]}`,
@@ -36,7 +39,8 @@ describe.skipIf(executablePath === "")("the live page of three processes (needs 
     page = await browser.newPage();
     page.setDefaultTimeout(stretched(30_000));
     page.on("pageerror", (error) => errors.push(String(error)));
-    await page.goto(`http://${own}/?with=${others.join(",")}`);
+    address = `http://${own}/?with=${others.join(",")}`;
+    await page.goto(address);
     await page.getByRole("tab", { name: "Data" }).click();
   });
 
@@ -98,6 +102,93 @@ describe.skipIf(executablePath === "")("the live page of three processes (needs 
     await search.fill("/many/99");
     await button("/many/99").waitFor();
     await search.fill("");
+  });
+
+  test("an edit outlives views, servers, clicks and its znode, and a conflict shows both", async () => {
+    await zk.create("/draft", "old");
+    const editor = page.getByRole("textbox", { name: "Data of /draft" });
+    await button("draft").click();
+    await editor.fill("mine");
+
+    await page.getByRole("tab", { name: "Charts" }).click();
+    await page.getByRole("tab", { name: "Data" }).click();
+    await button("draft").click();
+    await button(/^Server 2 /).click();
+    await button("/draft").click();
+    expect(await editor.inputValue()).toBe("mine");
+
+    await button(/^Server 1 /).click();
+    await zk.delete("/draft");
+    await page.getByRole("alert").waitFor();
+    expect(await editor.inputValue()).toBe("mine");
+
+    await zk.create("/draft", "theirs");
+    const stored = page.getByRole("textbox", { name: "Stored value of /draft" });
+    expect(await stored.inputValue()).toBe("theirs");
+    await button("Overwrite").dblclick();
+    await page.getByText("text, 4 bytes.").filter({ visible: true }).waitFor();
+
+    expect(await zk.get("/draft")).toMatchObject({ value: "mine", stat: { version: 1 } });
+    expect(await page.getByRole("alert").count()).toBe(0);
+  });
+
+  test("Delete spares a znode that was created again during its dialog, and reports success", async () => {
+    await zk.create("/twice", "first");
+    await button("twice").click();
+
+    page.once("dialog", async (dialog) => {
+      await zk.transaction().delete("/twice").create("/twice", "second").commit();
+      await dialog.accept();
+    });
+    await button("Delete").click();
+    await page.getByText("Nothing was done, because somebody has changed /twice").waitFor();
+    await expect.poll(() => page.getByLabel("Data of /twice").inputValue()).toBe("second");
+
+    page.once("dialog", (dialog) => void dialog.accept());
+    await button("Delete").click();
+    await page.getByText("/twice was deleted.").waitFor();
+    expect(await page.getByRole("alert").count()).toBe(0);
+  });
+
+  // A thousand steps of the charts take a minute, so this has its turn in a quarter of the shards.
+  if (atLeastOneIn(4, testShard()).number === 1) {
+    test("after the servers have forgotten their election, a new page still knows its time", async () => {
+      const since = async (of: Page) =>
+        /led since ([\d:]+)/.exec((await of.getByText("has led since").textContent())!)![1]!;
+      const toSeconds = (time: string) => Date.parse(`1970-01-01T${time}Z`) / 1000;
+
+      const stepsOf = async (host: string) =>
+        (await fetch(`http://${host}/commands/charts`)).json();
+      const hosts = address.match(/127\.0\.0\.1:\d+/g)!;
+      const hasPeerSteps = async (host: string) =>
+        (await stepsOf(host)).steps.some(([, chart]: string[]) => chart === "peer");
+      while ((await Promise.all(hosts.map(hasPeerSteps))).includes(true)) {
+        for (let write = 0; write < 100; write++) await zk.setData("/many", "x");
+      }
+
+      const late = await browser.newPage();
+      await late.goto(address);
+      expect(Math.abs(toSeconds(await since(late)) - toSeconds(await since(page)))).toBeLessThan(2);
+      expect(await late.locator(".headline").textContent()).not.toContain("because");
+      await late.locator('.active[data-state$=".broadcast"]').waitFor();
+      await late.close();
+    });
+  }
+
+  test("an open editor keeps its text and the focus while its server restarts", async () => {
+    await button("draft").click();
+    await page.getByRole("textbox", { name: "Data of /draft" }).fill("before");
+
+    await ensemble.server(1).kill();
+    await page.locator(".znodes").getByText("The server does not respond.").waitFor();
+    await page.keyboard.type(", during");
+    ensemble.server(1).start();
+    await button("lock").waitFor();
+    await page.keyboard.type(", after");
+
+    await button("Save").click();
+    const value = () => zk.with({ retry: true }).get("/draft");
+    await expect.poll(value).toMatchObject({ value: "before, during, after" });
   });
 
   test("a dead server's tree is not shown, and its configuration is not blamed", async () => {

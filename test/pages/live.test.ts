@@ -84,7 +84,7 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await zk.setData("/app", "red");
       await expect.poll(() => data.inputValue()).toBe("red");
       await page.getByRole("tab", { name: "Shell" }).click();
-      await page.locator("#shell-line:focus").waitFor();
+      await page.locator(".shell-panel input:focus").waitFor();
       await page.keyboard.type("get /app");
       await page.keyboard.press("Enter");
       await page.getByText("red", { exact: true }).waitFor();
@@ -98,9 +98,8 @@ describe.skipIf(executablePath === "")("the live page (needs chromium)", () => {
       await server.ended;
       await page.getByText("No server responds.").waitFor();
       await page.getByRole("tab", { name: "Charts" }).click();
-      expect(await page.locator(".columns").getByText("The server does not respond.").count()).toBe(
-        2,
-      );
+      const problems = page.locator(".columns").getByText("The server does not respond.");
+      expect(await problems.filter({ visible: true }).count()).toBe(2);
       expect(await page.getByText(/No client|data is still/).count()).toBe(0);
       expect(errors).toEqual([]);
     } finally {

@@ -3,7 +3,7 @@
  * buffer, which is shown to operators and after an assertion failure. Each step is also passed to
  * an optional sink, which writes the trace file, and to any watchers.
  *
- * Recording a step only overwrites one slot of the ring. Nothing is formatted, and events are not
+ * Recording most steps only overwrites one slot of the ring. Nothing is formatted, and events are not
  * kept, because they may refer to network buffers that are reused.
  */
 import type { EventObject } from "xstate";
@@ -76,6 +76,8 @@ export class ChartTrace {
   readonly #capacity: number;
   #written = 0;
 
+  readonly #lastChanges = new Map<string, TracedStep>();
+
   /** `capacity` is the number of steps that the ring keeps. */
   constructor(capacity: number, monotonicMs: () => number) {
     assert(capacity > 0, "A trace has room for at least one step.");
@@ -101,6 +103,9 @@ export class ChartTrace {
     }
     this.#written++;
 
+    // A chart that runs once per connection has a number in its name, and these have no end.
+    if (from !== to && !chart.includes(".")) this.#lastChanges.set(chart, { ...this.#slots[at]! });
+
     this.sink?.(chart, from, event, to, atMs);
     for (const watcher of this.watchers) watcher(chart, to, content, event);
   }
@@ -108,6 +113,11 @@ export class ChartTrace {
   /** Number of steps recorded so far, including those no longer in the ring. */
   get written(): number {
     return this.#written;
+  }
+
+  /** For each chart that a server has once, the step into its state, however long ago that was. */
+  lastChanges(): TracedStep[] {
+    return [...this.#lastChanges.values()];
   }
 
   /** Copies of the steps in the ring, oldest first. */

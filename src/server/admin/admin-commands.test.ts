@@ -132,6 +132,10 @@ test("the charts command returns only new steps", () => {
   ]);
   expect(after(2000).steps).toEqual([]);
 
+  // Only a client that has missed steps needs to be told how the charts came into their states.
+  expect(after(1997).last_changes).toEqual([[5, "recovery", "reading", "READ", "done"]]);
+  expect(after(1998).last_changes).toEqual([]);
+
   // The client passes a step number from before the server's restart.
   expect(after(9000).steps).toHaveLength(2);
 });

@@ -85,10 +85,14 @@ export interface ServerView {
   charts(): Iterable<{ readonly name: string; readonly state: string }>;
 
   /**
-   * The number of steps that all charts have taken since the start, and the latest steps, oldest
-   * first.
+   * The number of steps that all charts have taken since the start, the latest steps, oldest
+   * first, and the step that led each of the server's own charts into its state.
    */
-  chartSteps(): { readonly written: number; readonly lines: readonly TracedStep[] };
+  chartSteps(): {
+    readonly written: number;
+    readonly lines: readonly TracedStep[];
+    readonly lastChanges: readonly TracedStep[];
+  };
 
   /**
    * Subscribes to the charts. It returns the running charts with their content, and calls `stepped`

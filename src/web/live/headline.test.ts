@@ -33,6 +33,7 @@ function source(
   const wallMs = (ms: number): number => beganMs + ms;
   return {
     chartHistory,
+    completeSinceMs: 0,
     wallMs,
     formatTime: (ms: number) => String(wallMs(ms)),
     status: { server, mode } as Status,
@@ -122,8 +123,15 @@ test("a leader that fell silent is not said to be killed", () => {
   const follower = source(2, "follower", 0, [lost], [[900, "UPTODATE", 4]]);
   const down = { ...source(4, "leader", 0, []), problem: UNREACHABLE };
   expect(headlineOf([follower, leader, down])).toContain(
-    "server 4, the leader, was silent until 5001: it was paused",
+    "server 4, the leader, fell silent, and was given up at 5001: it was paused",
   );
+});
+
+test("what the servers no longer remember is not guessed", () => {
+  expect(headlineOf([source(3, "leader", 0, [])])).toBe("Server 3 leads.");
+
+  const forgetful = { ...source(1, "follower", 0, []), completeSinceMs: 9000 };
+  expect(headlineOf([forgetful, leader])).toBe("Server 3 has led since 5040.");
 });
 
 test("a leader that does not answer any more is not called the leader", () => {

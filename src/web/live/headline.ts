@@ -41,7 +41,13 @@ const LAST_TICK_MS = 2000;
 /** What the headline needs to know about a server. */
 type ServerReport = Pick<
   Source,
-  "status" | "problem" | "chartHistory" | "wallMs" | "formatTime" | "messageRecords"
+  | "status"
+  | "problem"
+  | "chartHistory"
+  | "completeSinceMs"
+  | "wallMs"
+  | "formatTime"
+  | "messageRecords"
 >;
 
 /**
@@ -64,13 +70,15 @@ export function headlineOf(sources: readonly ServerReport[]): string {
   const leaders = answering.filter(
     ({ status }) => status?.mode === "leader" || status?.mode === "standalone",
   );
-  const [leader] = leaders.sort((a, b) => b.wallMs(sinceOf(b)) - a.wallMs(sinceOf(a)));
+  const [leader] = leaders.sort((a, b) => b.wallMs(sinceOf(b) ?? 0) - a.wallMs(sinceOf(a) ?? 0));
   if (leader?.status == null) return headlineWithoutLeader(sources, answering);
 
   const { server, mode } = leader.status;
   if (mode === "standalone") return `Server ${server} runs alone.`;
 
   const sinceMs = sinceOf(leader);
+  if (sinceMs === undefined) return `Server ${server} leads.`;
+
   const reason = reasonOf(sources, leader.wallMs(sinceMs));
   return `Server ${server} has led since ${leader.formatTime(sinceMs)}.${reason}`;
 }
@@ -100,9 +108,10 @@ function headlineWithoutLeader(
   return `There is no leader, so no writes are accepted.${reason}`;
 }
 
-/** When the server entered its state, by its own clock. */
-function sinceOf({ status, chartHistory }: ServerReport): number {
-  return (status && chartHistory.historyOf(status.server)?.charts.get("peer")?.sinceMs) ?? 0;
+/** When the server entered its state, by its own clock; undefined if it has not said so. */
+function sinceOf({ status, chartHistory }: ServerReport): number | undefined {
+  if (status === null) return undefined;
+  return chartHistory.historyOf(status.server)?.charts.get("peer")?.sinceMs;
 }
 
 /**
@@ -125,6 +134,11 @@ function reasonOf(
   const vagueness = ({ step }: RoleEnd): number => VAGUE_EVENTS.indexOf(step.event.type);
   const [cause] = ends.sort((a, b) => vagueness(a) - vagueness(b) || a.atMs - b.atMs);
   if (cause === undefined) return "";
+
+  // A step that a server no longer has may have been the real cause.
+  const hasForgotten = ({ completeSinceMs, wallMs }: ServerReport): boolean =>
+    completeSinceMs > 0 && wallMs(completeSinceMs) > cause.atMs - ONE_ELECTION_MS;
+  if (sources.some(hasForgotten)) return "";
 
   return ` ${opening} because ${describeCause(cause, ends, sources)}.`;
 }
@@ -184,7 +198,7 @@ function describeLeadersFate(
   sources: readonly ServerReport[],
 ): string {
   if (isSilence(step)) {
-    return `was silent until ${time}: it was paused or cut off, or its machine failed`;
+    return `fell silent, and was given up at ${time}: it was paused or cut off, or its machine failed`;
   }
 
   const leader = sources.find(({ status }) => status?.server === leaderId);

@@ -5,8 +5,8 @@
  * outage, the same script replays that instead.
  */
 
-import { render } from "preact";
-import { useReducer, useState } from "preact/hooks";
+import { type ComponentChildren, render } from "preact";
+import { useEffect, useReducer, useRef, useState } from "preact/hooks";
 import type { Recording } from "../../common/incidents/recording.ts";
 import { escapeLines } from "../../common/untrusted-text.ts";
 import { LastTransitions, PEER_CHART_NOW, ServerChart } from "../player/server-history.tsx";
@@ -14,6 +14,7 @@ import { meaningOf } from "../player/state-texts.ts";
 import { type ChartData, chartDataOfPage } from "../viewer/chart-data.ts";
 import { escapeAllText } from "../viewer/escaped-text.ts";
 import { Clients } from "./clients.tsx";
+import { Drafts } from "./drafts.ts";
 import { headlineOf } from "./headline.ts";
 import { LoadPlot } from "./load-plot.tsx";
 import { Messages } from "./messages.tsx";
@@ -49,6 +50,13 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
   const [view, setView] = useState<(typeof VIEWS)[number]>("Charts");
 
   const [choice, choose] = useState(PEER_CHART_NOW);
+
+  const [drafts] = useState(() => new Drafts());
+  useEffect(() => {
+    addEventListener("beforeunload", (event) => {
+      if (drafts.unsaved.length > 0) event.preventDefault();
+    });
+  }, [drafts]);
 
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   usePolling(
@@ -111,8 +119,19 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
             <ServerChart key={source.url} {...shownHistory} chartData={chartData} showsAll />
           )}
           {view === "Messages" && <Messages sources={sources} />}
-          {view === "Data" && <ZnodeBrowser key={source.url} source={source} />}
-          {view === "Shell" && <ServerShell key={source.url} url={source.url} />}
+          {sources.map((each) => {
+            const isShown = (name: typeof view): boolean => view === name && each === source;
+            return (
+              <div key={each.url}>
+                <Kept isShown={isShown("Data")}>
+                  <ZnodeBrowser source={each} drafts={drafts} />
+                </Kept>
+                <Kept isShown={isShown("Shell")}>
+                  <ServerShell url={each.url} isShown={isShown("Shell")} />
+                </Kept>
+              </div>
+            );
+          })}
         </section>
         <section aria-label="Transitions, load and clients">
           {shownHistory && (
@@ -141,6 +160,13 @@ function Live({ chartData }: { readonly chartData: ChartData }) {
       </div>
     </main>
   );
+}
+
+/** Renders its content from when it is first shown, and then only hides it, so no input is lost. */
+function Kept(props: { readonly isShown: boolean; readonly children: ComponentChildren }) {
+  const wasShown = useRef(false);
+  wasShown.current ||= props.isShown;
+  return wasShown.current ? <div hidden={!props.isShown}>{props.children}</div> : null;
 }
 
 interface CardProps {

@@ -19,7 +19,7 @@ interface Session {
 }
 
 /** `url` is that of the server's AdminServer. The session lasts as long as the component. */
-export function ServerShell({ url }: { readonly url: string }) {
+export function ServerShell({ url, isShown }: { readonly url: string; readonly isShown: boolean }) {
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const [session, setSession] = useState<Session | null>(null);
 
@@ -55,7 +55,7 @@ export function ServerShell({ url }: { readonly url: string }) {
     <ShellPanel
       lines={lines}
       prompt="zk"
-      focused
+      focused={isShown}
       typed={(line) => {
         lines.push({ kind: "typed", text: line });
         redraw(undefined);

@@ -5,7 +5,7 @@
  * JSON.
  */
 import { ChartHistory } from "../../common/incidents/chart-history.ts";
-import { timeText } from "../player/state-texts.ts";
+import { SHOWN_CHARTS, timeText } from "../player/state-texts.ts";
 import {
   type Arrow,
   broadcastBetween,
@@ -36,15 +36,20 @@ interface ChartsAnswer extends Status {
   readonly avg_latency: number;
   /** How many transitions the server has recorded since its start. */
   readonly steps_written: number;
-  readonly steps: readonly (readonly [
-    atMs: number,
-    chart: string,
-    from: string,
-    event: string,
-    to: string,
-    reason?: string,
-  ])[];
+  readonly steps: readonly Step[];
+
+  /** If `steps` lacks some: the step into each chart's state. The previous release has none. */
+  readonly last_changes?: readonly Step[];
 }
+
+type Step = readonly [
+  atMs: number,
+  chart: string,
+  from: string,
+  event: string,
+  to: string,
+  reason?: string,
+];
 
 /** A connection to the client port. */
 export interface Client {
@@ -111,6 +116,9 @@ export class Source {
   /** The transitions of the server's charts, with the times of its monotonic clock. */
   readonly chartHistory = new ChartHistory();
 
+  /** By that clock, since when `chartHistory` has all steps. A server keeps only its latest. */
+  completeSinceMs = 0;
+
   /** The last known status. It is that of the running process only while `problem` is null. */
   status: Status | null = null;
 
@@ -176,16 +184,14 @@ export class Source {
       return;
     }
 
-    const { steps, server } = answer;
-    this.#stepsRead = answer.steps_written;
-    for (const [atMs, chart, from, event, to, reason] of steps) {
-      this.chartHistory.step({ atMs, server, chart, from, to, event: { type: event, reason } });
-    }
+    this.#recordSteps(answer);
     this.status = answer;
     this.problem = null;
 
     // The messages explain an election, also if the server that caused it does not answer any more.
-    const hasChangedPhase = steps.some(([, chart, from, , to]) => chart === "peer" && from !== to);
+    const hasChangedPhase = answer.steps.some(
+      ([, chart, from, , to]) => chart === "peer" && from !== to,
+    );
     if (hasChangedPhase) await this.refreshMessages();
 
     this.#recordLoad(answer);
@@ -228,6 +234,24 @@ export class Source {
       error: dump === null || watches === null ? "The server did not respond" : dump.error,
       atMs: Date.now(),
     };
+  }
+
+  #recordSteps({ server, steps, steps_written, last_changes = [] }: ChartsAnswer): void {
+    // What the page knew before a gap may no longer be the latest of its kind.
+    if (steps_written - this.#stepsRead > steps.length) {
+      this.chartHistory.ended(server, 0);
+      this.completeSinceMs = steps[0]![0];
+    }
+    this.#stepsRead = steps_written;
+
+    // The steps of other charts are so many that they would push these out of the history.
+    const earlier = last_changes.filter((change) => !steps.some((it) => isSameStep(it, change)));
+    const shown = [...earlier, ...steps].filter(([, name]) =>
+      SHOWN_CHARTS.some((it) => it === name),
+    );
+    for (const [atMs, chart, from, event, to, reason] of shown) {
+      this.chartHistory.step({ atMs, server, chart, from, to, event: { type: event, reason } });
+    }
   }
 
   #recordLoad({ packets_received: received, avg_latency: latencyMs }: ChartsAnswer): void {
@@ -290,6 +314,7 @@ export class Source {
     this.#messages = [];
     this.#lastMessagesAnswer = null;
     this.#startEstimatesMs = [];
+    this.completeSinceMs = 0;
     this.#stepsRead = 0;
     this.#messagesRead = 0;
     this.#packetsReceived = null;
@@ -313,4 +338,8 @@ export class Source {
       return null;
     }
   }
+}
+
+function isSameStep(one: Step, other: Step): boolean {
+  return one.every((part, at) => part === other[at]);
 }

@@ -1,6 +1,6 @@
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
-import { shownValue, storedText } from "./value.ts";
+import { shownValue } from "./value.ts";
 import { visibleName } from "./visible-name.ts";
 
 test.each([
@@ -39,11 +39,6 @@ test.each([
     note: `Only the first ${bytes} bytes are shown.`,
     lineEnd: null,
   });
-});
-
-test.each(["a\r\nb\r\n", "a\nb", "\ufeffa\r\n"])("an edit of %j keeps its bytes", async (text) => {
-  const value = await shownValue(Buffer.from(text));
-  expect(storedText(value.text.replaceAll("\r\n", "\n"), value)).toBe(text);
 });
 
 test.each(["a\r\nb\n", "a\rb", "a\r\r\n"])("%j cannot be edited", async (text) => {

@@ -32,11 +32,6 @@ export async function shownValue(data: Uint8Array | null): Promise<ShownValue> {
   return { ...content, kind: `gzip of ${content.kind}`, lineEnd: null };
 }
 
-/** The text to store for an edit. A browser's text area has turned every line end into "\n". */
-export function storedText(edited: string, { lineEnd }: ShownValue): string {
-  return edited.replaceAll("\n", lineEnd!);
-}
-
 function plainValue(data: Uint8Array): ShownValue {
   const cutAt = (bytes: number): string =>
     data.length > bytes ? `Only the first ${bytes.toLocaleString("en")} bytes are shown.` : "";

@@ -5,11 +5,12 @@
 
 import { useEffect, useReducer, useState } from "preact/hooks";
 import { timeText } from "../player/state-texts.ts";
+import type { Drafts } from "./drafts.ts";
 import type { Source } from "./source.ts";
-import { storedText } from "./value.ts";
 import { visibleName } from "./visible-name.ts";
+import { ZnodeDetails } from "./znode-details.tsx";
 import { childOf, type SearchResult } from "./znode-search.ts";
-import { type Selected, Znodes } from "./znodes.ts";
+import { Znodes } from "./znodes.ts";
 
 /** A browser does not tell a page why a WebSocket was refused. */
 const CONNECTING =
@@ -20,24 +21,33 @@ const CONNECTING =
 const NOT_SERVING = "The server does not serve clients at the moment.";
 
 /** The session lasts as long as the component. */
-export function ZnodeBrowser({ source }: { readonly source: Source }) {
+export function ZnodeBrowser(props: { readonly source: Source; readonly drafts: Drafts }) {
+  const { source, drafts } = props;
   const { url, status } = source;
   const [, redraw] = useReducer((count: number) => count + 1, 0);
   const [znodes, setZnodes] = useState<Znodes | null>(null);
   useEffect(() => {
-    const opened = new Znodes(url, () => redraw(undefined));
+    const opened = new Znodes(url, drafts, () => redraw(undefined));
     setZnodes(opened);
     return () => opened.close();
-  }, [url]);
+  }, [url, drafts]);
 
   if (znodes === null) return null;
   const { state } = znodes.zk;
   const isConnected = state === "connected" || state === "readOnly";
 
-  // Without a connection the tree may be out of date. It is only hidden, so that an edit is kept.
+  // Without a connection the tree may be out of date.
   const whyNotConnected = status?.mode == null ? NOT_SERVING : CONNECTING;
   const outage = source.problem ?? (isConnected ? null : whyNotConnected);
-  const problem = znodes.selectionProblem ?? znodes.problem;
+  const problem = znodes.problem ?? znodes.selectionProblem;
+
+  const { selectedPath: path, found } = znodes;
+  const tree =
+    found === null ? (
+      <Branch znodes={znodes} path="/" name="/" />
+    ) : (
+      <Hits znodes={znodes} found={found} />
+    );
 
   return (
     <div class="znodes">
@@ -54,28 +64,44 @@ export function ZnodeBrowser({ source }: { readonly source: Source }) {
         />
         <Login znodes={znodes} />
       </div>
-      <div class="znode-columns" hidden={outage !== null}>
-        {znodes.found === null ? (
-          <Branch znodes={znodes} path="/" name="/" />
-        ) : (
-          <Hits znodes={znodes} found={znodes.found} />
-        )}
+      <Unsaved znodes={znodes} />
+      <div class="znode-columns">
+        <div>{outage === null && tree}</div>
         <section aria-label="Selected znode">
-          {problem !== null && (
+          {outage === null && problem !== null && (
             <p class="problem" role="alert">
               {problem}
             </p>
           )}
-          {znodes.selected !== null && (
-            <Details
-              key={`${znodes.selected.path} ${znodes.selected.stat.czxid}`}
+          {znodes.notice !== null && <p role="status">{znodes.notice}</p>}
+          {path !== null && (
+            <ZnodeDetails
+              key={path}
               znodes={znodes}
-              selected={znodes.selected}
+              path={path}
+              selected={outage === null ? znodes.selected : null}
             />
           )}
         </section>
       </div>
     </div>
+  );
+}
+
+/** Leads to the edits of other znodes than the selected one, which may no longer be in the tree. */
+function Unsaved({ znodes }: { readonly znodes: Znodes }) {
+  const paths = znodes.drafts.unsaved.filter((path) => path !== znodes.selectedPath);
+  if (paths.length === 0) return null;
+
+  return (
+    <p class="znode-tools">
+      Not saved:
+      {paths.map((path) => (
+        <button type="button" key={path} onClick={() => znodes.select(path)}>
+          {visibleName(path)}
+        </button>
+      ))}
+    </p>
   );
 }
 
@@ -166,113 +192,4 @@ function Hits({ znodes, found }: { readonly znodes: Znodes; readonly found: Sear
       ))}
     </div>
   );
-}
-
-interface DetailsProps {
-  readonly znodes: Znodes;
-  readonly selected: Selected;
-}
-
-/** What the user has typed, what it is to be stored as, and the version that it is based on. */
-interface Edit {
-  readonly text: string;
-  readonly stored: string;
-  readonly version: number;
-}
-
-/** The selected node: its data in an editor, buttons that change it, and its stat. */
-function Details({ znodes, selected: { path, stat, value, acl } }: DetailsProps) {
-  const [edit, setEdit] = useState<Edit | null>(null);
-  const [child, setChild] = useState("");
-  const { zk } = znodes;
-
-  // Saving fails if somebody else has changed the node since the edit began.
-  const save = async (): Promise<void> => {
-    if (edit !== null && (await znodes.act(zk.setData(path, edit.stored, edit.version)))) {
-      setEdit(null);
-    }
-  };
-
-  const add = async (): Promise<void> => {
-    if (await znodes.act(zk.create(childOf(path, child), ""))) setChild("");
-  };
-
-  const remove = (): void => {
-    if (confirm(`Delete ${visibleName(path)}?`)) void znodes.act(zk.delete(path, stat.version));
-  };
-
-  return (
-    <>
-      <h3>{visibleName(path)}</h3>
-      <textarea
-        aria-label={`Data of ${path}`}
-        readOnly={value.lineEnd === null}
-        spellcheck={false}
-        value={edit?.text ?? value.text}
-        onInput={({ currentTarget: { value: text } }) =>
-          setEdit({ text, stored: storedText(text, value), version: edit?.version ?? stat.version })
-        }
-      />
-      <p class="znode-tools">
-        <span>
-          {value.kind}, {stat.dataLength} bytes. {value.note}
-        </span>
-        <button type="button" disabled={edit === null} onClick={() => void save()}>
-          Save
-        </button>
-        <button type="button" disabled={edit === null} onClick={() => setEdit(null)}>
-          Discard
-        </button>
-        <button type="button" class="danger" disabled={path === "/"} onClick={remove}>
-          Delete
-        </button>
-        <input
-          aria-label="Name of a new child"
-          placeholder="new child"
-          value={child}
-          onInput={({ currentTarget }) => setChild(currentTarget.value)}
-        />
-        <button type="button" disabled={child === ""} onClick={() => void add()}>
-          Create
-        </button>
-      </p>
-      <dl>
-        {statRows(stat, acl).map(([name, fact]) => (
-          <div key={name}>
-            <dt>{name}</dt>
-            <dd>{fact}</dd>
-          </div>
-        ))}
-      </dl>
-    </>
-  );
-}
-
-/** The stat and the ACL as pairs of a heading and a text. */
-function statRows(
-  stat: Selected["stat"],
-  acl: readonly string[],
-): readonly (readonly [string, string])[] {
-  const moment = (ms: number): string =>
-    ms === 0 ? "at the beginning" : `${new Date(ms).toLocaleDateString()} ${timeText(ms)}`;
-
-  return [
-    ["created", `${moment(stat.ctime)}, zxid 0x${stat.czxid.toString(16)}`],
-    [
-      "data changed",
-      `${moment(stat.mtime)}, zxid 0x${stat.mzxid.toString(16)}, version ${stat.version}`,
-    ],
-    [
-      "children",
-      `${stat.numChildren}, changed ${stat.cversion} times, ` +
-        `last with zxid 0x${stat.pzxid.toString(16)}`,
-    ],
-    [
-      "owner",
-      stat.ephemeralOwner === 0n
-        ? "none: not ephemeral"
-        : `session 0x${stat.ephemeralOwner.toString(16)}`,
-    ],
-    ["ACL", `${acl.join(", ")}, version ${stat.aversion}`],
-  ];
 }

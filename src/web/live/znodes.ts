@@ -3,9 +3,12 @@
  * parts of the tree, the selected node, and the results of a search. Watches keep the open and the
  * selected nodes up to date.
  */
-import { connect, type Stat, type ZooKeeper, ZooKeeperError } from "../../client/index.ts";
+import { connect, type ZooKeeper } from "../../client/index.ts";
+import { messageOf } from "../../common/errors.ts";
+import type { Drafts, Stored } from "./drafts.ts";
 import { remoteRuntime } from "./remote-runtime.ts";
-import { type ShownValue, shownValue } from "./value.ts";
+import { shownValue } from "./value.ts";
+import { visibleName } from "./visible-name.ts";
 import { SEARCHING, type SearchResult, searchPaths } from "./znode-search.ts";
 
 /** A node whose children are shown. */
@@ -19,10 +22,8 @@ export interface OpenNode {
 }
 
 /** The node whose details are shown. */
-export interface Selected {
+export interface Selected extends Stored {
   readonly path: string;
-  readonly stat: Stat;
-  readonly value: ShownValue;
   /** Entries such as `world:anyone:cdrwa`. */
   readonly acl: readonly string[];
 }
@@ -33,6 +34,7 @@ const REREAD_MS = 3000;
 /** The components read its fields, and are redrawn through `onChange`. */
 export class Znodes {
   readonly zk: ZooKeeper;
+  readonly drafts: Drafts;
 
   /** The open nodes, by path. */
   readonly open = new Map<string, OpenNode>();
@@ -44,6 +46,12 @@ export class Znodes {
 
   /** Why the last operation failed, or null. */
   problem: string | null = null;
+
+  /** What the last operation has done, if nothing else shows it. */
+  notice: string | null = null;
+
+  /** Whether a write is under way. Another one must wait, so that a double click does no harm. */
+  isWriting = false;
 
   /** null if there is no search. */
   found: SearchResult | null = null;
@@ -58,7 +66,8 @@ export class Znodes {
   #latestSearch = 0;
 
   /** @param url of the AdminServer */
-  constructor(url: string, onChange: () => void) {
+  constructor(url: string, drafts: Drafts, onChange: () => void) {
+    this.drafts = drafts;
     this.#onChange = onChange;
     this.zk = connect("page", { runtime: remoteRuntime(url) });
     this.zk.onState(onChange);
@@ -85,10 +94,11 @@ export class Znodes {
     this.#selectionWatch.abort();
     this.#selectionWatch = new AbortController();
     const { signal } = this.#selectionWatch;
+    if (path !== this.selectedPath) this.selected = null;
     this.selectedPath = path;
-    this.selected = null;
     this.selectionProblem = null;
     this.problem = null;
+    this.notice = null;
     this.#onChange();
 
     const read = async (): Promise<void> => {
@@ -101,7 +111,10 @@ export class Znodes {
         ),
       ]);
       const value = await shownValue(data);
-      if (!signal.aborted) this.selected = { path, stat, value, acl };
+      if (signal.aborted) return;
+
+      this.selected = { path, stat, value, acl };
+      this.drafts.settle(path, this.selected);
     };
 
     void this.#watch(path, signal, read, (problem) => {
@@ -112,7 +125,7 @@ export class Znodes {
 
   /** Adds credentials of the scheme `digest`, and reads again what may now be readable. */
   async authenticate(credentials: string): Promise<void> {
-    if (!(await this.act(this.zk.addAuth("digest", credentials)))) return;
+    if (!(await this.#act(this.zk.addAuth("digest", credentials)))) return;
 
     for (const [path, { problem }] of [...this.open]) {
       if (problem !== null) this.#expand(path);
@@ -120,11 +133,52 @@ export class Znodes {
     if (this.selectionProblem !== null) this.select(this.selectedPath!);
   }
 
-  /** Awaits an operation, stores its error as `problem`, and returns whether it has succeeded. */
-  async act(operation: Promise<unknown>): Promise<boolean> {
-    this.problem = await operation.then(() => null, errorText);
+  type(path: string, text: string, shown: Stored): void {
+    this.drafts.type(path, text, shown);
     this.#onChange();
-    return this.problem === null;
+  }
+
+  discard(path: string): void {
+    this.drafts.discard(path);
+    this.problem = null;
+    this.#onChange();
+  }
+
+  /** Stores the draft of a node in place of the value `replaced`, and of no other. */
+  async save(path: string, replaced: Stored): Promise<void> {
+    await this.#write(async () => {
+      await this.drafts.save(path, async (text) => {
+        await this.#requireUnchanged(path, replaced);
+        return this.zk.setData(path, text, replaced.stat.version);
+      });
+    });
+
+    if (this.selected?.path === path) this.drafts.settle(path, this.selected);
+    this.#onChange();
+  }
+
+  /** Returns whether it has succeeded. */
+  create(path: string): Promise<boolean> {
+    return this.#write(() => this.zk.create(path, ""));
+  }
+
+  /** Deletes a node, if it is still as the user has seen it. */
+  async delete(seen: Selected): Promise<void> {
+    const { path, stat } = seen;
+    await this.#write(async () => {
+      await this.#requireUnchanged(path, seen);
+      await this.zk.delete(path, stat.version);
+
+      this.drafts.discard(path);
+      this.#collapse(path);
+      this.notice = `${visibleName(path)} was deleted.`;
+      if (path !== this.selectedPath) return;
+
+      this.#selectionWatch.abort();
+      this.selectedPath = null;
+      this.selected = null;
+      this.selectionProblem = null;
+    });
   }
 
   /** Finds nodes whose path contains the text. An empty text ends the search. */
@@ -142,6 +196,39 @@ export class Znodes {
       this.found = found;
       this.#onChange();
     }
+  }
+
+  /**
+   * A znode that is created again begins with version 0, so a write's condition cannot tell it from
+   * its predecessor. Only one that is replaced between this check and the write escapes.
+   */
+  async #requireUnchanged(path: string, seen: Stored): Promise<void> {
+    await this.zk.sync(path);
+    const stat = await this.zk.exists(path);
+    if (stat?.mzxid === seen.stat.mzxid && stat.czxid === seen.stat.czxid) return;
+
+    throw new Error(
+      `Nothing was done, because somebody has changed ${visibleName(path)} meanwhile.`,
+    );
+  }
+
+  async #write(operation: () => Promise<unknown>): Promise<boolean> {
+    if (this.isWriting) return false;
+
+    this.isWriting = true;
+    this.notice = null;
+    const ended = operation().finally(() => {
+      this.isWriting = false;
+    });
+    this.#onChange();
+    return await this.#act(ended);
+  }
+
+  /** Awaits an operation, stores its error as `problem`, and returns whether it has succeeded. */
+  async #act(operation: Promise<unknown>): Promise<boolean> {
+    this.problem = await operation.then(() => null, messageOf);
+    this.#onChange();
+    return this.problem === null;
   }
 
   #expand(path: string): void {
@@ -190,7 +277,7 @@ export class Znodes {
     let attempt: Promise<void> | null = null;
     let hasFailed = false;
     const tryToRead = async (): Promise<void> => {
-      const problem = await read().then(() => null, errorText);
+      const problem = await read().then(() => null, messageOf);
       hasFailed = problem !== null;
       attempt = null;
       report(problem);
@@ -208,7 +295,7 @@ export class Znodes {
         await attempt;
       }
     } catch (error) {
-      report(errorText(error));
+      report(messageOf(error));
     }
   }
 }
@@ -224,8 +311,4 @@ const PERMISSION_LETTERS = [..."rwcda"];
 function permissions(perms: number): string {
   const granted = PERMISSION_LETTERS.filter((_, bit) => (perms & (1 << bit)) !== 0);
   return [..."cdrwa"].filter((letter) => granted.includes(letter)).join("");
-}
-
-function errorText(error: unknown): string {
-  return error instanceof ZooKeeperError ? error.message : String(error);
 }

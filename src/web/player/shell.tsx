@@ -2,7 +2,7 @@
  * The terminal of the lab and the live page: output, an input line, and a history on the arrow
  * keys. The caller executes the commands, which are those of zkCli.
  */
-import { useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useId, useRef, useState } from "preact/hooks";
 import { trimBlanks } from "../../common/blanks.ts";
 
 /** A command that the user has typed, or a piece of output. */
@@ -22,6 +22,7 @@ export interface ShellPanelProps {
 
 /** The output so far, with the input line below it. */
 export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanelProps) {
+  const id = useId();
   const [line, setLine] = useState("");
   const output = useRef<HTMLPreElement>(null);
   const input = useRef<HTMLInputElement>(null);
@@ -64,9 +65,9 @@ export function ShellPanel({ lines, prompt, focused = false, typed }: ShellPanel
           setHistoryDepth(0);
         }}
       >
-        <label for="shell-line">{prompt}</label>
+        <label for={id}>{prompt}</label>
         <input
-          id="shell-line"
+          id={id}
           ref={input}
           value={line}
           autocomplete="off"

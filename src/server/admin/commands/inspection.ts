@@ -14,21 +14,22 @@ import { Double, type Json } from "../json.ts";
 /**
  * `?after=N`: steps after the Nth since the start, oldest first, as far as the server still has
  * them. A client that passes the last answer's `steps_written` misses nothing, unless the server's
- * buffer overflowed in between.
+ * buffer overflowed in between. `last_changes` then tells how each chart came into its state.
  */
 const charts = query({
   names: ["charts"],
   whileNotServing: "all",
   run: (view, args) => {
     const after = Number(args("after") ?? 0);
-    const { written, lines } = view.chartSteps();
+    const { written, lines, lastChanges } = view.chartSteps();
 
     // The buffer has only the latest steps. If `after` is beyond all steps, the client got that
     // number before this server restarted, and has seen none of them.
     const firstUnseen = after > written ? 0 : Math.max(0, lines.length - (written - after));
-    return { view, written, unseen: lines.slice(firstUnseen) };
+    const hasGap = written - (after > written ? 0 : after) > lines.length;
+    return { view, written, unseen: lines.slice(firstUnseen), changes: hasGap ? lastChanges : [] };
   },
-  json: ({ view, written, unseen }) => ({
+  json: ({ view, written, unseen, changes }) => ({
     server: view.config.serverId,
     mode: view.mode(),
     leader: view.leaderId(),
@@ -39,6 +40,7 @@ const charts = query({
     members: view.members().map(({ id, host, kind }) => ({ id, host, kind })),
     steps_written: written,
     steps: unseen.map(stepJson),
+    last_changes: changes.map(stepJson),
   }),
 });
 
