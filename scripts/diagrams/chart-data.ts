@@ -2,7 +2,6 @@
  * Turns the xstate charts of spec/ and their layouts into the plain data from which the web viewer
  * draws all charts. The types of this data are in src/web/viewer/chart-data.ts.
  */
-import type { AnyStateNode } from "xstate";
 import { UNTAKEN } from "../../model-tests/model-based/untaken.ts";
 import { actionsIn } from "../../spec/abstract-actions.ts";
 import type { Chart as SpecChart } from "../../spec/charts.ts";
@@ -17,13 +16,14 @@ import {
   type ChartData,
   type Layout,
   type Marker,
+  type Row,
   type State,
   type Text,
   type TextLine,
   type Transition,
 } from "../../src/web/viewer/chart-data.ts";
 import { tenths } from "../../src/web/viewer/picture.tsx";
-import { type DrawnState, drawnTransitions } from "./chart-model.ts";
+import { type DrawnState, drawnTransitions, nodesIn } from "./chart-model.ts";
 import type { Content } from "./content.ts";
 import { type CoverageData, coverageOf } from "./coverage.ts";
 import { effectNames } from "./effect-names.ts";
@@ -43,10 +43,6 @@ export function serializeChart(
   data: CoverageData,
 ): Chart {
   const { id } = machine;
-  const nodesIn = (node: AnyStateNode): AnyStateNode[] => [
-    node,
-    ...Object.values(node.states).flatMap(nodesIn),
-  ];
   const nodes = nodesIn(machine.root);
 
   const states = nodes.map((node) =>
@@ -121,7 +117,7 @@ export function serializeLayout(
   return {
     width,
     height,
-    boxes: states.map(boxOf),
+    boxes: states.map((state) => boxOf(state, chart)),
     arrows,
     dots: dots.map(areaOf),
     anywhere: anywhere.map(({ content, ...rect }) => markerOf(rect, content as Content, chart)),
@@ -135,15 +131,14 @@ function shapeOf({ kind, children, isClosed }: DrawnState): Box["shape"] {
   return kind === "final" ? "final" : "leaf";
 }
 
-function boxOf({ state, content, way, differs, wing, ...rect }: PlacedState): Box {
-  // The first line is the state's name.
-  const [name, ...rows] = linesOf(content);
+function boxOf({ state, content, way, differs, wing, ...rect }: PlacedState, chart: Chart): Box {
+  const { heading, rows } = rowsOf(content, chart);
   return withoutBlanks<Box>({
     path: state.path,
     shape: shapeOf(state),
     area: areaOf(rect),
     wing: wing && areaOf(wing),
-    nameWidth: name?.width ?? 0,
+    nameWidth: heading.width,
     rows: rows.length > 0 ? rows : undefined,
     way,
     differs,
@@ -163,13 +158,18 @@ function arrowOf({ edge, points, label, way, differs, isShort }: PlacedEdge, cha
   });
 }
 
-function markerOf(rect: Rect, { blocks }: Content, chart: Chart): Marker {
+function markerOf(rect: Rect, content: Content, chart: Chart): Marker {
+  return { area: areaOf(rect), ...rowsOf(content, chart) };
+}
+
+/** The first line of a box is its heading. The lines of one row share their list of keys. */
+function rowsOf({ blocks }: Content, chart: Chart): { heading: TextLine; rows: Row[] } {
   const [heading, ...lines] = blocks.flatMap(({ rows }) => rows).map(({ line }) => line);
   const rows = [...Map.groupBy(lines, ({ keys = [] }) => keys)].map(([keys, ofRow]) => ({
     transitions: keys.map((key) => indexOf(key, chart)),
     lines: ofRow.map(textLineOf),
   }));
-  return { area: areaOf(rect), heading: textLineOf(heading!), rows };
+  return { heading: textLineOf(heading!), rows };
 }
 
 function indexOf(key: string, { transitions }: Chart): number {

@@ -246,3 +246,8 @@ export function negation(guard: string): string {
   if (/ (and|or) /.test(guard)) return `not (${guard})`;
   return guard.startsWith("not ") ? guard.slice("not ".length) : `not ${guard}`;
 }
+
+/** A state of xstate and all states in it, parents first. */
+export function nodesIn(node: AnyStateNode): AnyStateNode[] {
+  return [node, ...Object.values(node.states).flatMap(nodesIn)];
+}

@@ -11,8 +11,14 @@ import { isDeepStrictEqual } from "node:util";
 import * as S from "effect/Schema";
 import type { AnyStateMachine, AnyStateNode } from "xstate";
 import { inCheckout } from "../../harness/checkout.ts";
-import { COVERAGE_SOURCES, type CoverageSource } from "../../src/web/viewer/chart-data.ts";
-import { type DrawnTransition, drawnTransitions } from "./chart-model.ts";
+import { pathOf } from "../../src/common/charts/hot-table.ts";
+import {
+  COVERAGE_SOURCES,
+  type CoverageSource,
+  isWithin,
+} from "../../src/web/viewer/chart-data.ts";
+import { type DrawnTransition, drawnTransitions, nodesIn } from "./chart-model.ts";
+import { assignments, effectNames } from "./effect-names.ts";
 import type { SpecPlaces } from "./spec-places.ts";
 
 /** The coverage of one chart. */
@@ -61,8 +67,9 @@ export function coverageOf(
 /**
  * By key, a hash of what each transition does, and of the code that decides whether it is taken:
  * its guard and its delay, and the guards of all that is tried before it. That includes the
- * transitions of inner states for the same event. Descriptions and comments are left out, because
- * new words cannot change what a check reaches.
+ * transitions of inner states for the same event, and the actions of the states that it can leave
+ * and enter. Descriptions and comments are left out, because new words cannot change what a check
+ * reaches.
  */
 export function fingerprintsOf(machine: AnyStateMachine, sources: Sources): Record<string, string> {
   const codeOf = (kind: "guards" | "delays", text: string): string[] =>
@@ -71,10 +78,8 @@ export function fingerprintsOf(machine: AnyStateMachine, sources: Sources): Reco
       .map((word) =>
         word in machine.implementations[kind] ? sources.codeOf(machine.id, kind, word) : word,
       );
-  const transitionsIn = (node: AnyStateNode): DrawnTransition[] => [
-    ...drawnTransitions(node, {}),
-    ...Object.values(node.states).flatMap(transitionsIn),
-  ];
+  const transitionsIn = (node: AnyStateNode): DrawnTransition[] =>
+    nodesIn(node).flatMap((inner) => drawnTransitions(inner, {}));
 
   const entriesBelow = (node: AnyStateNode): [string, string][] => {
     const own = drawnTransitions(node, {});
@@ -92,10 +97,33 @@ export function fingerprintsOf(machine: AnyStateMachine, sources: Sources): Reco
         codeOf("delays", trigger),
       ];
 
-      const facts = JSON.stringify([code, target, reenter, effects, assigns, handler]);
+      const does = [target, reenter, effects, assigns, handler, transition.implemented];
+      const states = [pathOf(node), target ?? pathOf(node)].map((end) =>
+        statesAround(machine, end),
+      );
+      const facts = JSON.stringify([code, does, states]);
       return [key, hash("sha256", facts).slice(0, 12)];
     });
     return [...entries, ...Object.values(node.states).flatMap(entriesBelow)];
   };
   return Object.fromEntries(entriesBelow(machine.root));
+}
+
+/** What each state does that can be active together with the state at `path`. */
+function statesAround(machine: AnyStateMachine, path: string): unknown[] {
+  const nodes = nodesIn(machine.root);
+  const parallel = nodes.find((node) => node.type === "parallel" && isWithin(path, pathOf(node)));
+  const outermost = parallel === undefined ? path : pathOf(parallel);
+
+  return nodes
+    .filter((node) => isWithin(path, pathOf(node)) || isWithin(pathOf(node), outermost))
+    .map((node) => [
+      pathOf(node),
+      node.type,
+      node.type === "compound" && node.initial.target.map(pathOf),
+      [node.entry, node.exit].map((actions) => [
+        actions.flatMap(effectNames),
+        assignments(actions),
+      ]),
+    ]);
 }

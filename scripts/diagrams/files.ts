@@ -59,8 +59,13 @@ export async function drawnChartData(data = readJsonFile(CoverageData, COVERAGE_
     const drawn = placed.map((layout) =>
       serializeLayout(layout, described[charts.indexOf(chart)] as Chart),
     );
-    const { rule = "", opensWhole = false, closedAtFirst = [] } = ANNOTATIONS[name] ?? {};
-    const about = { name, title, rule, opensWhole, closedAtFirst, role };
+    const {
+      rule = "",
+      opensWhole = false,
+      closedAtFirst = [],
+      related = [],
+    } = ANNOTATIONS[name] ?? {};
+    const about = { name, title, rule, related, opensWhole, closedAtFirst, role };
     views.push({ ...about, group: chart.role, chart: chart.machine.id, layouts: drawn });
     layouts.set(name, placed);
   }

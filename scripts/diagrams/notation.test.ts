@@ -53,8 +53,7 @@ const textOf = (spans: readonly Span[]): string =>
 
 function spansOfLayout({ boxes, arrows, anywhere }: Layout): Span[] {
   const lines = [
-    ...boxes.flatMap(({ rows = [] }) => rows),
-    ...anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
+    ...[...boxes, ...anywhere].flatMap(({ rows = [] }) => rows.flatMap(({ lines }) => lines)),
     ...arrows.flatMap(({ label }) => label?.lines ?? []),
   ];
   return lines.flatMap(({ spans }) => spans);

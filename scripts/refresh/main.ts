@@ -32,7 +32,7 @@ interface Artifact {
 const ARTIFACTS: readonly Artifact[] = [
   {
     name: "coverage",
-    what: "which checks take each transition of the charts (five minutes)",
+    what: "which checks take each transition of the charts (up to half an hour)",
     needs: [],
     async refresh() {
       const { recordCoverage } = await import("../diagrams/chart-coverage/record.ts");

@@ -126,25 +126,65 @@ const rootState = sessionSetup.createStateConfig({
     unknown: {
       description: "This server does not track the session.",
       on: {
-        CREATE_PROPOSED: { target: "live", meta: implementing("track") },
-        INHERITED: { target: "live", meta: implementing("track") },
-        KEPT_LOCAL: "local",
+        CREATE_PROPOSED: {
+          description: "A new client has connected, and the leader proposes its createSession.",
+          target: "live",
+          meta: implementing("track"),
+        },
+        INHERITED: {
+          description:
+            "After a failover, the new leader finds the session in its tree, and starts its " +
+            "timeout again.",
+          target: "live",
+          meta: implementing("track"),
+        },
+        KEPT_LOCAL: {
+          description: "The session is created without a txn, so only this server knows it.",
+          target: "local",
+        },
       },
     },
 
     live: {
       description: "The client is heard in time. Only its newest connection may write.",
-      after: { lifetime: { target: "expiring", meta: implementing("expire") } },
+      after: {
+        lifetime: {
+          description: "No server has heard from the client for its timeout and a margin.",
+          target: "expiring",
+          meta: implementing("expire"),
+        },
+      },
       on: {
-        TOUCHED: hot("session.touch", { implements: ["touch"] }),
-        RESUMED: hot("session.move", { implements: ["touch"] }),
-        WRITE: hot("session.write", {
-          checksGuard: "comesFromNewestConnection",
-          implements: ["admit"],
-        }),
-        FLOOR_RAISED: hot("session.prolong"),
-        TIME_LOST: hot("session.postpone", { checksGuard: "mayHaveBeenSentAway" }),
-        CLOSE_PROPOSED: "closing",
+        TOUCHED: {
+          description: "Some server has heard from the client, so its timeout starts again.",
+          ...hot("session.touch", { implements: ["touch"] }),
+        },
+        RESUMED: {
+          description:
+            "The client has moved to a new connection, for example after a failover. Its older " +
+            "connections may no longer write.",
+          ...hot("session.move", { implements: ["touch"] }),
+        },
+        WRITE: {
+          description: "A write is admitted, unless it comes from a connection before a move.",
+          ...hot("session.write", {
+            checksGuard: "comesFromNewestConnection",
+            implements: ["admit"],
+          }),
+        },
+        FLOOR_RAISED: {
+          description:
+            "After a failover, the old leader may still renew leases for a while. The session " +
+            "does not expire before those have ended.",
+          ...hot("session.prolong"),
+        },
+        TIME_LOST: {
+          description:
+            "The leader was paused, or had no quorum. A client that may have lost its connection " +
+            "meanwhile gets that time back.",
+          ...hot("session.postpone", { checksGuard: "mayHaveBeenSentAway" }),
+        },
+        CLOSE_PROPOSED: { description: "The client closes its session.", target: "closing" },
       },
     },
 

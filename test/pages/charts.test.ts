@@ -67,6 +67,40 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
       return { x, y, right, bottom, scale: (it as SVGGElement).getCTM()?.a ?? 0 };
     });
 
+  test("a row in a state selects its transition", async () => {
+    await page.goto(`${INDEX}#leader`);
+    await button(/^ACK, .* in leading\.broadcast$/).click();
+    await details().getByRole("region", { name: "ACK in leading.broadcast" }).waitFor();
+    expect(await details().textContent()).toContain("quorumHasLogged");
+  });
+
+  test("beside the details of any transition of the follower, the text stays legible", async () => {
+    await page.goto(`${INDEX}#follower`);
+    await page.getByRole("searchbox").fill("TRUNC");
+    const links = await page
+      .locator('.hits a[href^="#follower/"]')
+      .evaluateAll((all) => all.map((it) => it.getAttribute("href")));
+    expect(links).not.toEqual([]);
+
+    for (const link of links) {
+      await page.goto(INDEX + link);
+      await details().waitFor();
+      await expect
+        .poll(async () => (await drawing()).scale, { message: link! })
+        .toBeGreaterThan(0.84);
+    }
+  });
+
+  test("the session's chart is found by a failover, and leads to the charts of a move", async () => {
+    await page.goto(`${INDEX}#session`);
+    await page.getByRole("searchbox").fill("failover");
+    await page.getByRole("link", { name: /^INHERITED session/ }).click();
+    await details().getByText("After a failover, the new leader").waitFor();
+
+    await page.getByRole("link", { name: "write-access" }).click();
+    await pane("write-access").waitFor();
+  });
+
   test("opens on Zab's phases, and shows one run", async () => {
     await page.goto(INDEX);
     const picture = page.locator("main img");
@@ -149,16 +183,21 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
 
     await page.getByLabel("Colour by model-based tests").check();
     await expect.poll(() => labels(".tested")).toContain("ELECTED to leading");
-    expect(await labels(".partlyTested")).toContain("leading.synchronization");
-    const stroke = (name: string) =>
-      button(name)
-        .locator(".state")
-        .evaluate((it) => getComputedStyle(it).stroke);
-    expect(await stroke("leading.synchronization")).not.toBe(await stroke("leading.broadcast"));
+
+    // The tests leave out an event that this state ignores, which is not drawn.
+    expect(await labels(":is(.partlyTested, .untested)")).toEqual([]);
 
     await page.getByText(/The real code takes \d+ of these \d+ transitions/).click();
     await page.getByRole("link", { name: "LEARNER_PING in synchronization" }).click();
     await details().getByText("No model-based test").waitFor();
+
+    await page.goto(`${INDEX}#server-connection`);
+    const stroke = (selector: string) =>
+      page
+        .locator(`${selector} > .edge`)
+        .first()
+        .evaluate((it) => getComputedStyle(it).stroke);
+    expect(await stroke(":is(.partlyTested, .untested)")).not.toBe(await stroke(".tested"));
   });
 
   test("one click on an arrow shows its guard, effects, origin and checks, and a second one its source", async () => {
@@ -238,7 +277,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     }
 
     await button("Zoom in").click();
-    await button("leading.broadcast").click();
+    await button("leading.broadcast").locator(".name").click();
     await details().waitFor();
     expect((await drawing()).scale).toBeGreaterThan(home.scale);
   });
@@ -420,7 +459,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
     await expect
       .poll(async () => (await button("following.broadcast").boundingBox())!.y)
       .toBeLessThan(SCREEN.height);
-    expect(await button("following.broadcast").textContent()).toMatch(
+    expect((await button(/ in following\.broadcast$/).allTextContents()).join()).toMatch(
       /PROPOSAL.*send ACK.*COMMIT/s,
     );
     await details().getByText("Fired UPTODATE: packet.send ACK, learner.open.").waitFor();
@@ -505,7 +544,7 @@ describe.skipIf(executablePath === "")("the viewer of charts (needs chromium)", 
         .poll(() => labels(".active"))
         .toEqual([expect.stringMatching(/^(leading|following)\.discovery\./)]);
 
-      await page.locator(".active[aria-label]").click();
+      await page.locator(".active[aria-label] .name").click();
       await button("Step back").click();
       await pane("peer: looking.voting").waitFor();
     } finally {

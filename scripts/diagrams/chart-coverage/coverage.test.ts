@@ -48,6 +48,21 @@ test.for([
   expect(coverageOf(DOOR_DATA, doorWith(on), places).isStale).toBe(true);
 });
 
+test.for([
+  ["the target's entry", { open: { entry: "bell.ring" } }],
+  ["the source's exit", { shut: { exit: "bell.ring" } }],
+  [
+    "the entry of a state in the target",
+    { open: { initial: "a", states: { a: { entry: "a.b" } } } },
+  ],
+  ["the kind of the target", { open: { type: "final" } }],
+] as [string, { shut?: object; open?: object }][])("%s is part of a transition", ([, changed]) => {
+  const states = { shut: { on: { PUSH: "open" }, ...changed.shut }, open: { ...changed.open } };
+  const door = createMachine({ id: "door", initial: "shut", states });
+
+  expect(coverageOf(DOOR_DATA, door, places).taken("shut PUSH#0")).toBeUndefined();
+});
+
 test("a new alternative inherits no coverage, and takes it from those that are tried later", () => {
   const door = doorWith({ PUSH: [{ guard: "isUnlocked", target: "open" }, "open"] });
   const { taken } = coverageOf(DOOR_DATA, door, places);

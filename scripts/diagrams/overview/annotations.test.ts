@@ -34,6 +34,10 @@ test.for(Object.entries(ANNOTATIONS))(
     ];
 
     expect([
+      ...unknown(
+        given.related,
+        VIEWS.map((view) => view.name),
+      ),
       ...unknown(given.normalWay, paths),
       ...unknown(given.givingUp, paths),
       ...unknown(

@@ -12,6 +12,9 @@ export interface Annotations {
   /** The chart's rule in a few sentences. It stands above or beside the picture. */
   readonly rule?: string;
 
+  /** The names of the views in which its story goes on. The viewer links to them. */
+  readonly related?: readonly string[];
+
   /**
    * The paths of the innermost states that the chart goes through when nothing fails, in order.
    * They are drawn in one column with bold arrows.
@@ -271,8 +274,9 @@ const SESSION: Annotations = {
   rule:
     "A session lives while its client is heard, through any server; an idle client sends pings. " +
     "It ends when the client closes it, or when the leader has heard nothing for the session's " +
-    "timeout. A lost connection does not end it, and a new leader starts all timeouts again. " +
-    "Its ephemeral nodes, such as locks, are deleted when it ends.",
+    "timeout. A lost connection does not end it: the client moves to another server. Nor does a " +
+    "failover, because a new leader starts all timeouts again. Its ephemeral nodes, such as locks, are deleted when it ends.",
+  related: ["write-access", "forwarded-write", "lease-renewal", "client-connection"],
   normalWay: ["unknown", "live", "closing", "closed"],
   staysOpen: true,
   described: ["live", "expiring", "closing", "closed"],
@@ -284,8 +288,9 @@ const SESSION: Annotations = {
     "live TOUCHED": "(a ping or a request) / start the timeout again",
     "live after lifetime": "(the timeout and half a tick)",
     "live CLOSE_PROPOSED": "(the client closes the session)",
-    "live RESUMED": "(the client has a new connection)",
-    "unknown INHERITED": "(by a new leader)",
+    "live RESUMED": "(the client has moved to a new connection)",
+    "live FLOOR_RAISED": "(after a failover) / outlast the old leader's leases",
+    "unknown INHERITED": "(by the new leader, after a failover)",
     "unknown KEPT_LOCAL": "(with localSessionsEnabled)",
     "private UPGRADED": "(before its first ephemeral node)",
     "closing SESSION_CLOSED": "(closeSession is committed)",

@@ -13,6 +13,7 @@ import {
   isWithin,
   type Layout,
   nameOf,
+  type Row,
   type TextLine,
   type Transition,
   type View,
@@ -26,6 +27,8 @@ const viewNamed = (name: string) => chartData.views.find((view) => view.name ===
 
 /** Texts are compared without white space, because lines may break anywhere. */
 const squeezed = (text: string): string => text.replaceAll(/\s/g, "");
+const linesIn = ({ rows = [] }: { rows?: readonly Row[] }) => rows.flatMap(({ lines }) => lines);
+
 const wordsOf = (lines: readonly TextLine[] = []): string =>
   squeezed(lines.flatMap(({ spans }) => spans.map(([text]) => text)).join(""));
 
@@ -106,8 +109,8 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
       );
 
       const rows = wordsOf([
-        ...(isHidden(from) ? [] : (boxOf(from)?.rows ?? [])),
-        ...layout.anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
+        ...(isHidden(from) ? [] : linesIn(boxOf(from) ?? {})),
+        ...layout.anywhere.flatMap(linesIn),
       ]);
 
       const staysUnseen = elsewhere.some(
@@ -126,10 +129,7 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
   }
 
   // A transition to another state that has no arrow has a row, which says as much as a label.
-  const rowWords = wordsOf([
-    ...layout.boxes.flatMap(({ rows = [] }) => rows),
-    ...layout.anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
-  ]);
+  const rowWords = wordsOf([...layout.boxes.flatMap(linesIn), ...layout.anywhere.flatMap(linesIn)]);
   for (const transition of chart.transitions) {
     const { key, from, to = from, guard, effects } = transition;
     const isShown = !isElsewhere(transition) && !isHidden(from) && !isHidden(to);
@@ -143,7 +143,8 @@ function falsehoodsIn(view: View, layout: Layout): string[] {
   for (const box of layout.boxes.filter((it) => !isOpen(it))) {
     const { entry } = chart.states.find(({ path }) => path === box.path)!;
     for (const send of sendsIn(entry)) {
-      if (!wordsOf(box.rows).includes(send)) found.push(`${box.path} lacks its action ${send}.`);
+      if (!wordsOf(linesIn(box)).includes(send))
+        found.push(`${box.path} lacks its action ${send}.`);
     }
   }
   return found;
@@ -256,8 +257,8 @@ test.for(
 )("the boxes and arrows of %s show its rule", ([name, phrases]) => {
   const [{ boxes, arrows, anywhere }] = viewNamed(name).layouts as [Layout];
   const words = wordsOf([
-    ...boxes.flatMap(({ rows = [] }) => rows),
-    ...anywhere.flatMap(({ rows }) => rows.flatMap(({ lines }) => lines)),
+    ...boxes.flatMap(linesIn),
+    ...anywhere.flatMap(linesIn),
     ...arrows.flatMap(({ label }) => label?.lines ?? []),
   ]);
 

@@ -34,6 +34,16 @@ export function Toolbar({ chartData, views, showsCoverage, setShowsCoverage }: T
   return (
     <div class="toolbar">
       <p>{sole?.title ?? "Select an arrow. The arrows that receive its packet turn green."}</p>
+      {sole !== undefined && sole.related.length > 0 && (
+        <span class="files">
+          <span>See also:</span>
+          {sole.related.map((name) => (
+            <a key={name} href={`#${name}`}>
+              {name}
+            </a>
+          ))}
+        </span>
+      )}
       <label>
         <input
           type="checkbox"
@@ -76,7 +86,7 @@ function Coverage({ chartData, views }: Pick<ToolbarProps, "chartData" | "views"
         The real code takes {all.length - untaken.length} of these {all.length} transitions in the
         model-based tests. The colour of an arrow or a box shows how many of its transitions are
         tested: <b class="tested">all</b>, <b class="partlyTested">some</b> or{" "}
-        <b class="untested">none</b>.
+        <b class="untested">none</b>. Events that a state ignores count only if they are drawn.
       </summary>
       <ul>
         {untaken.length === 0 && <li>No transition is left out.</li>}

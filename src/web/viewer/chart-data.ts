@@ -147,6 +147,8 @@ export interface View {
   readonly title: string;
   /** What the chart achieves, in a few sentences; empty if that is not written down. */
   readonly rule: string;
+  /** The names of the views in which its story goes on. */
+  readonly related: readonly string[];
   /** Whether boxes are closed at first, as far as that is needed to show the whole chart. */
   readonly opensWhole: boolean;
   /** If there are any, exactly these boxes are closed at first, even if the chart must scroll. */
@@ -201,8 +203,15 @@ export interface Box extends Emphasis {
   /** A taller part of an open box. It adjoins the right side of `area`, and has the same bottom. */
   readonly wing?: Area;
   readonly nameWidth: number;
-  /** Lines of text below its name. */
-  readonly rows?: readonly TextLine[];
+  /** The text below its name. */
+  readonly rows?: readonly Row[];
+}
+
+/** One item in a box or a marker. */
+export interface Row {
+  /** Indexes in the chart's transitions; none for a description or for actions on entry. */
+  readonly transitions: readonly number[];
+  readonly lines: readonly TextLine[];
 }
 
 /** The drawing of one or more transitions. */
@@ -220,11 +229,7 @@ export interface Arrow extends Emphasis {
 export interface Marker {
   readonly area: Area;
   readonly heading: TextLine;
-  /** `transitions` are indexes in the chart's transitions. */
-  readonly rows: readonly {
-    readonly transitions: readonly number[];
-    readonly lines: readonly TextLine[];
-  }[];
+  readonly rows: readonly Row[];
 }
 
 /** Lines of text, and where they stand. */

@@ -32,6 +32,11 @@ export function scaleToRead(layout: Layout, room: Size): number {
   return fitting >= MIN_LEGIBLE_SCALE ? fitting : Math.min(1, room.width / layout.width);
 }
 
+/** Beside the panel of details, the text stays legible, even if the chart must then be panned. */
+export function scaleToInspect(layout: Layout, room: Size): number {
+  return Math.max(MIN_LEGIBLE_SCALE, scaleToRead(layout, room));
+}
+
 /**
  * For a running chart, in which it matters more to see where the active state lies than to read
  * every label. Like `scaleToRead`, but the whole layout is shown even if its text is small.

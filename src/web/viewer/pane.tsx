@@ -10,6 +10,7 @@ import {
   type Area,
   type Box,
   type Chart,
+  isIgnored,
   isTested,
   isWithin,
   type Layout,
@@ -29,6 +30,7 @@ import {
   type Size,
   scaleToFit,
   scaleToFollow,
+  scaleToInspect,
   scaleToRead,
 } from "./layout-choice.ts";
 import { NotationButton } from "./notation.tsx";
@@ -160,18 +162,19 @@ export function Pane({
     }
   };
 
+  const scaleAtRest = selected === null || isCramped ? scaleToRead : scaleToInspect;
   const { transform, keys, reveal, revealWhole, panBy } = useZoom(
     svg,
     layout,
     room,
-    scrolls ? scaleToFollow : scaleToRead,
+    scrolls ? scaleToFollow : scaleAtRest,
     { leavesSwipesToPage: showsAll },
   );
 
   /** A state without a box of its own is represented by the box that contains it. */
   const boxOf = (path: string) => layout.boxes.findLast((box) => isWithin(path, box.path));
 
-  // The labels of arrows and the rows of markers, by the transitions that they stand for.
+  // The labels of arrows and the rows of boxes, by the transitions that they stand for.
   const drawn = useMemo(() => areasOfTransitions(chart, layout), [chart, layout]);
 
   // Keep the most interesting arrow or state in sight.
@@ -215,7 +218,8 @@ export function Pane({
       .filter(([, paths]) => paths.some((path) => boxOf(path) === box))
       .map(([name]) => name);
     if (showsCoverage) {
-      const isInside = (it: Transition): boolean => !drawn.has(it) && boxOf(it.from) === box;
+      const isInside = (it: Transition): boolean =>
+        !drawn.has(it) && !isIgnored(it) && boxOf(it.from) === box;
       classes.push(coverageClass(chart.transitions.filter(isInside)));
     }
 
@@ -298,12 +302,15 @@ export function Pane({
   );
 }
 
-function areasOfTransitions(chart: Chart, { arrows, anywhere }: Layout): Map<Transition, Area> {
+function areasOfTransitions(
+  chart: Chart,
+  { arrows, boxes, anywhere }: Layout,
+): Map<Transition, Area> {
   const labels = arrows.flatMap(({ transitions, label }) =>
     label === undefined ? [] : { transitions, area: label.area },
   );
   return new Map(
-    [...labels, ...anywhere.flatMap(rowsIn)].flatMap(({ transitions, area }) =>
+    [...labels, ...[...boxes, ...anywhere].flatMap(rowsIn)].flatMap(({ transitions, area }) =>
       transitions.map((index) => [chart.transitions[index]!, area] as const),
     ),
   );
@@ -348,8 +355,8 @@ function useZoom(
 ) {
   const [transform, setTransform] = useState(zoomIdentity);
 
-  /** How the scale follows the room; null once the reader has zoomed. */
-  const scaling = useRef<Scaling | null>(defaultScaling);
+  /** How the scale follows the room; "manual" once the reader has zoomed. */
+  const mode = useRef<"default" | "fit" | "manual">("default");
 
   const surface = () => select(svg.current as SVGSVGElement);
   const zoomer = useMemo(
@@ -358,7 +365,7 @@ function useZoom(
         .scaleExtent([0.1, 6])
         .clickDistance(4)
         .on("zoom", (event) => {
-          if (event.sourceEvent?.type === "wheel") scaling.current = null;
+          if (event.sourceEvent?.type === "wheel") mode.current = "manual";
           setTransform(event.transform);
         }),
     [],
@@ -371,8 +378,8 @@ function useZoom(
   });
 
   /** Centres the chart. One that is taller than the pane keeps the line that is at its top. */
-  const rescale = (scaleOf: Scaling): void => {
-    const scale = scaleOf(layout, room);
+  const rescale = (isFitted = mode.current === "fit"): void => {
+    const scale = (isFitted ? scaleToFit : defaultScaling)(layout, room);
     const before = zoomTransform(svg.current!);
     const spareHeight = room.height - scale * layout.height;
     const sameTop = Math.min(0, (before.y / before.k) * scale);
@@ -380,11 +387,11 @@ function useZoom(
     const x = (room.width - scale * layout.width) / 2;
     const y = spareHeight >= 0 ? spareHeight / 2 : Math.max(spareHeight, sameTop);
     zoomer.transform(surface(), zoomIdentity.translate(x, y).scale(scale));
-    scaling.current = scaleOf;
+    mode.current = isFitted ? "fit" : "default";
   };
 
   const zoomBy = (factor: number): void => {
-    scaling.current = null;
+    mode.current = "manual";
     zoomer.scaleBy(surface(), factor);
   };
 
@@ -423,18 +430,18 @@ function useZoom(
   useLayoutEffect(() => {
     surface().call(zoomer).on("dblclick.zoom", null);
   }, [zoomer]);
-  useLayoutEffect(() => rescale(scaling.current ?? defaultScaling), [layout]);
+  useLayoutEffect(() => rescale(), [layout]);
 
   // The panel of details takes room from the pane. A reader who has zoomed in keeps that place.
   useLayoutEffect(() => {
-    if (scaling.current) rescale(scaling.current);
-  }, [room]);
+    if (mode.current !== "manual") rescale();
+  }, [room, defaultScaling]);
 
   const keys: KeyActions = {
     "+": () => zoomBy(ZOOM_STEP),
     "=": () => zoomBy(ZOOM_STEP),
     "-": () => zoomBy(1 / ZOOM_STEP),
-    "0": () => rescale(scaleToFit),
+    "0": () => rescale(true),
     ArrowLeft: () => panBy(PAN_PX, 0),
     ArrowRight: () => panBy(-PAN_PX, 0),
     ArrowUp: () => panBy(0, PAN_PX),

@@ -11,6 +11,7 @@ import {
   type Layout,
   type Marker,
   nameOf,
+  type Row,
   type TextLine,
 } from "./chart-data.ts";
 
@@ -27,6 +28,9 @@ export const NAME_PADDING = 7;
 /** The distances from the top of a row to its baseline, and from the top of a box to its name. */
 const BASELINE = 11;
 const NAME_TOP = (BOX_HEIGHT - ROW_HEIGHT) / 2;
+
+/** The space between a row and the border of its box, in px. */
+const ROW_INSET = 2;
 
 /** The label at the start of an arrow that applies in all states of a box. */
 export const ANYWHERE = "in any\u00a0state";
@@ -73,7 +77,7 @@ export interface Controls {
   /** Attributes of the group of a state, and of a group that stands for transitions. */
   box(box: Box): { readonly class: string };
 
-  /** `area` is that of the arrow's label, or of a row in a marker. */
+  /** `area` is that of the arrow's label, or of a row. */
   transitions(indexes: readonly number[], area: Area): object;
 }
 
@@ -130,11 +134,20 @@ export function Picture({
         <circle class="dot" cx={x + size / 2} cy={y + size / 2} r={size / 2} />
       ))}
       {anywhere.map((marker) => drawMarker(marker, controls))}
-      {boxes.map((box) => (
-        <g key={box.path} data-state={box.path} {...controls?.box(box)}>
-          {drawState(box, { shade: shadeAt(box.area), isRegion: isRegion(box) })}
-        </g>
-      ))}
+      {boxes.map((box) => {
+        // A button must not lie inside another one.
+        const isButton = (row: Row): boolean =>
+          controls !== undefined && row.transitions.length > 0;
+        const rows = rowsIn(box);
+
+        return [
+          <g key={box.path} data-state={box.path} {...controls?.box(box)}>
+            {drawState(box, { shade: shadeAt(box.area), isRegion: isRegion(box) })}
+            {rows.filter((row) => !isButton(row)).map((row) => drawRow(row, undefined, box))}
+          </g>,
+          rows.filter(isButton).map((row) => drawRow(row, controls, box)),
+        ];
+      })}
     </>
   );
 }
@@ -162,11 +175,11 @@ function drawFrame({ area, wing }: Box, style: string): ComponentChild {
   return <path class={style} d={`M${left} ${top}H${x}V${y}h${width}V${top + height}H${left}z`} />;
 }
 
-/** The rows of a marker, each with the area of its lines. */
-export function rowsIn({ area: [x, y, width], rows }: Marker) {
+/** The rows of a box or a marker, each with the area of its lines. */
+export function rowsIn({ area: [x, y, width], rows = [] }: Box | Marker) {
   let top = y + NAME_TOP + ROW_HEIGHT + 1;
   return rows.map((row) => {
-    const area: Area = [x + 2, top, width - 4, row.lines.length * ROW_HEIGHT];
+    const area: Area = [x + ROW_INSET, top, width - 2 * ROW_INSET, row.lines.length * ROW_HEIGHT];
     top += area[3];
     return { ...row, area };
   });
@@ -174,25 +187,28 @@ export function rowsIn({ area: [x, y, width], rows }: Marker) {
 
 function drawMarker(marker: Marker, controls: Controls | undefined): ComponentChild {
   const { area, heading, rows } = marker;
-  const left = area[0] + NAME_PADDING;
-
   return [
     rect(area, "anywhere", 10),
-    rows.length === 0
-      ? drawCentred([heading], area)
-      : drawLeftAligned([heading], left, area[1] + NAME_TOP),
-    rowsIn(marker).map((row) => {
-      const text = drawLeftAligned(row.lines, left, row.area[1]);
-      if (controls === undefined) return text;
-
-      return (
-        <g {...controls.transitions(row.transitions, row.area)}>
-          {rect(row.area, "row", 4)}
-          {text}
-        </g>
-      );
-    }),
+    drawHeading(area, heading, { isAlone: rows.length === 0 }),
+    rowsIn(marker).map((row) => drawRow(row, controls)),
   ];
+}
+
+/** With `controls`, the row is a button for its transitions. */
+function drawRow(
+  { area, lines, transitions }: Row & { readonly area: Area },
+  controls: Controls | undefined,
+  emphasis?: Emphasis,
+): ComponentChild {
+  const text = drawLeftAligned(lines, area[0] - ROW_INSET + NAME_PADDING, area[1], emphasis);
+  if (controls === undefined) return text;
+
+  return (
+    <g {...controls.transitions(transitions, area)}>
+      {rect(area, "row", 4)}
+      {text}
+    </g>
+  );
 }
 
 /**
@@ -219,24 +235,19 @@ function drawState(
     shape === "closed" && rect([x + 3, y + 3, width, height], "state", 8),
     rect(area, withEmphasis(isRegion ? "state region" : "state", box), 8),
     shape === "final" && rect([x + 3, y + 3, width - 6, height - 6], "inner", 5),
-    drawContent(area, name, rows, box),
+    drawHeading(area, name, { isAlone: rows.length === 0 }, box),
   ];
 }
 
-/** The text in a box: a heading, which is centred if it stands alone, and the rows below it. */
-function drawContent(
+/** A heading is centred if it stands alone in its box. */
+function drawHeading(
   area: Area,
   heading: TextLine,
-  rows: readonly TextLine[],
+  { isAlone }: { readonly isAlone: boolean },
   emphasis?: Emphasis,
 ): ComponentChild {
-  const [x, y] = area;
-  if (rows.length === 0) return drawCentred([heading], area, emphasis);
-
-  return [
-    drawLeftAligned([heading], x + NAME_PADDING, y + NAME_TOP, emphasis),
-    drawLeftAligned(rows, x + NAME_PADDING, y + NAME_TOP + ROW_HEIGHT + 1, emphasis),
-  ];
+  if (isAlone) return drawCentred([heading], area, emphasis);
+  return drawLeftAligned([heading], area[0] + NAME_PADDING, area[1] + NAME_TOP, emphasis);
 }
 
 /** @param shade the CSS class of the background behind the label */
