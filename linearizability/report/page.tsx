@@ -331,7 +331,7 @@ function recoveries({ history, figures }: Judgement) {
         `${fault}: ${detail}`,
         formatTime(from),
         faultDuration(from, to),
-        stalledMs === null ? "–" : `${formatCount(stalledMs)} ms`,
+        stalledMs === null ? "no client tried to write" : `${formatCount(stalledMs)} ms`,
         recoveryTime(known.get(`${fault} (${nemesis})`)),
       ],
     };
@@ -339,7 +339,10 @@ function recoveries({ history, figures }: Judgement) {
   if (rows.length === 0) return null;
 
   return (
-    <Section title="Recovery after each fault">
+    <Section
+      title="Recovery after each fault"
+      note="An outage that spans several faults counts in full for each of them."
+    >
       <Table
         head={[
           "fault",

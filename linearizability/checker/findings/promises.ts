@@ -19,6 +19,7 @@ export const MODEL_IN_WORDS =
 export type Unit =
   | "operations"
   | "writes"
+  | "acknowledged writes"
   | "reads"
   | "multis"
   | "syncs"
@@ -83,7 +84,7 @@ export const DOCUMENTED: readonly Guarantee[] = [
   {
     ids: "C5",
     name: "durability",
-    unit: "writes",
+    unit: "acknowledged writes",
     statement: "An acknowledged write is never lost, nor missing from a later state.",
   },
   {

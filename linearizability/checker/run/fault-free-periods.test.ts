@@ -10,6 +10,7 @@ function historyOf(
   const column = (value: (row: (typeof rows)[number]) => number) => Float64Array.from(rows, value);
   const [op, outcome, completed] = [0, 1, 2].map((at) => column((row) => row[at]!));
   return {
+    connections: [],
     operations: {
       count: rows.length,
       op,
@@ -41,8 +42,17 @@ test("the time without writes is the longest gap of each fault, in which reads a
     write(110),
   );
 
-  expect(timesWithoutWrites(history, [band(10, 20), band(100, 100)], 112)).toEqual([70, 6]);
-  expect(timesWithoutWrites(history, [band(1, 2), band(13, 14)], 112)).toEqual([7, 69]);
+  expect(timesWithoutWrites(history, [band(10, 20), band(100, 100)], 112)).toEqual([70, 14]);
+  expect(timesWithoutWrites(history, [band(1, 2), band(13, 14)], 112)).toEqual([70, 70]);
+});
+
+test("an outage counts in full for a fault in which no client could even send a write", () => {
+  const history = historyOf(write(5), write(33), write(34));
+  const bands = [band(6, 8), band(15, 15), band(24, 26)];
+  expect(timesWithoutWrites(history, bands, 40)).toEqual([28, 28, 28]);
+
+  const reconnecting = { ...historyOf(write(5)), connections: [{ state: "resuming", t: 9 }] };
+  expect(timesWithoutWrites(reconnecting as never, bands, 40)).toEqual([35, 35, 35]);
 });
 
 test("it lasts until the end if no write succeeds, and is unknown if nobody writes", () => {

@@ -4,6 +4,7 @@
  * the start of the run.
  */
 
+import { bisectLeft, bisectRight, max, pairs } from "d3-array";
 import type { History } from "../../history/history.ts";
 import { isWrite, Outcome } from "../../history/operations.ts";
 
@@ -51,18 +52,17 @@ export function faultPeriodsOf({ faults }: History): FaultPeriod[] {
 const OUTAGE_US = 1_000_000;
 
 /** Periods in which no request was answered: there was no leader, or the machine was too busy. */
-export function outagesOf({
-  operations,
-  connections,
-  endedAt,
-}: History): { readonly from: number; readonly to: number }[] {
+export function outagesOf(history: History): { readonly from: number; readonly to: number }[] {
+  const { operations, endedAt } = history;
   const { count, zxid, completed, invoked } = operations;
   const answers = [...completed.subarray(0, count).filter((_, i) => zxid[i]! > 0), endedAt];
   answers.sort((a, b) => a - b);
 
   // A client without a connection sends no request, but it asks for its session.
-  const attempts = connections.filter(({ state }) => ["connecting", "resuming"].includes(state));
-  const asked = Float64Array.from([...invoked.subarray(0, count), ...attempts.map(({ t }) => t)]);
+  const asked = Float64Array.from([
+    ...invoked.subarray(0, count),
+    ...connectionAttemptsOf(history),
+  ]);
   asked.sort();
 
   const outages: { from: number; to: number }[] = [];
@@ -80,8 +80,9 @@ export function outagesOf({
 }
 
 /**
- * Returns, for each fault, the longest time without a successful write between the start of that
- * fault and the start of the next one after its end. null: no write was requested in that time.
+ * Returns, for each fault, the longest time between two successful writes that overlaps the fault or
+ * the pause after it. An outage that spans several faults counts in full for each of them. null: no
+ * client wanted to write.
  */
 export function timesWithoutWrites(
   history: History,
@@ -92,24 +93,32 @@ export function timesWithoutWrites(
   const asked = invoked.subarray(0, count).filter((_, i) => isWrite(op[i]!));
   const written = completed
     .subarray(0, count)
-    .filter((_, i) => isWrite(op[i]!) && outcome[i] === Outcome.ok);
-  const times = [...written.sort().filter((at) => at < untilUs), untilUs];
+    .filter((at, i) => isWrite(op[i]!) && outcome[i] === Outcome.ok && at < untilUs)
+    .sort();
+  if (asked.length === 0) return bands.map(() => null);
+
+  // The time after the last success counts if a client still tried. One without a connection sends
+  // no request, but it asks for its session.
+  const lastUs = written.at(-1) ?? 0;
+  const isLater = (at: number): boolean => at > lastUs && at < untilUs;
+  const wasStalled = asked.some(isLater) || connectionAttemptsOf(history).some(isLater);
+
+  const firstUs = Math.min(bands[0]?.from ?? 0, written[0] ?? untilUs);
+  const times = [firstUs, ...written, ...(wasStalled ? [untilUs] : [])];
 
   return bands.map(({ from, to }) => {
-    const end = Math.min(untilUs, bands.find((next) => next.from > to)?.from ?? untilUs);
-    if (!asked.some((at) => at >= from && at <= end)) return null;
-
-    const first = times.findIndex((at) => at > from);
-    if (first < 0) return 0;
-
-    let maxGap = 0;
-    let previous = from;
-    for (let next = first; previous < end; next++) {
-      maxGap = Math.max(maxGap, Math.min(end, times[next]!) - previous);
-      previous = times[next]!;
-    }
-    return maxGap;
+    const end = bands.find((next) => next.from > to)?.from ?? untilUs;
+    const overlapping = pairs(
+      times.slice(bisectRight(times, from) - 1, bisectLeft(times, end) + 1),
+    );
+    return max(overlapping, ([earlier, later]) => later - earlier) ?? null;
   });
+}
+
+function connectionAttemptsOf({ connections }: History): number[] {
+  return connections
+    .filter(({ state }) => ["connecting", "resuming"].includes(state))
+    .map(({ t }) => t);
 }
 
 /**

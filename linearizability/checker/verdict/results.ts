@@ -196,12 +196,14 @@ function countsOf({
   const all = range(operations.count);
   const answered = all.filter((i) => counts(i) && operations.isAnswered(i));
   const succeeded = answered.filter((i) => outcome[i] === Outcome.ok);
+  const writesZnodes = (i: number): boolean => isWrite(op[i]!) && op[i] !== Op.closeSession;
   const wasExecuted = (i: number): boolean =>
     outcome[i] === Outcome.ok || zxidCheck?.timeline.fate[i] === Fate.resolved;
 
   return {
     operations: answered.length,
-    writes: answered.filter((i) => isWrite(op[i]!) && op[i] !== Op.closeSession).length,
+    writes: answered.filter(writesZnodes).length,
+    "acknowledged writes": succeeded.filter(writesZnodes).length,
     reads: answered.filter((i) => isRead(op[i]!)).length,
     multis: answered.filter((i) => op[i] === Op.multi || op[i] === Op.keeperMulti).length,
     syncs: syncsOf(history, counts, { hasZxids: zxidCheck !== null }),
