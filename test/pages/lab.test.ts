@@ -92,7 +92,7 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     expect(x + width).toBeLessThanOrEqual(1280);
     expect(y + height).toBeLessThanOrEqual(720);
 
-    await chart.locator(".active[aria-label]").click();
+    await chart.locator(".active[aria-label] .name").click();
     await page.getByRole("complementary", { name: "Details" }).getByText("learner.open").waitFor();
     expect(errors).toEqual([]);
   });
@@ -139,6 +139,11 @@ describe.skipIf(executablePath === "")("the lab (needs chromium)", () => {
     const address = page.url();
     await page.goto(address + linkOf({ seed: 1, servers: 3, actions: [] }));
     await page.getByText("3 servers run in this page").waitFor();
+    await page.getByText("The shared run has been replayed.").waitFor();
+
+    const actions = [{ atMs: 3_600_000, action: { do: "kill", server: 1 } }] as const;
+    await page.goto(address + linkOf({ seed: 1, servers: 3, actions }));
+    await page.getByText("This is a replay of a shared run. Actions still to come: 1").waitFor();
 
     await page.goto(`${address}#3%20serv`);
     await page.getByText("The link is damaged").waitFor();

@@ -40,10 +40,13 @@ const LANES_WINDOW_MS = 160;
 /** How long the button for sharing says what has become of the link. */
 const SHARED_NOTICE_MS = 4000;
 
+function sessionOfAddress(): LabSession {
+  const shared = scenarioOf(location.hash);
+  return shared === null ? new LabSession() : new LabSession(shared, { isShared: true });
+}
+
 function Lab({ chartData }: { readonly chartData: ChartData }) {
-  const [session, setSession] = useState(
-    () => new LabSession(scenarioOf(location.hash) ?? undefined),
-  );
+  const [session, setSession] = useState(sessionOfAddress);
   const [scene, setScene] = useState<Scene | null>(null);
   const [selected, select] = useState(1);
   const [view, setView] = useState<"server" | "messages">("server");
@@ -89,8 +92,7 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
 
   // A link that differs only after the "#" does not load the page again.
   useEffect(() => {
-    const follow = (): void =>
-      replaceSession(new LabSession(scenarioOf(location.hash) ?? undefined));
+    const follow = (): void => replaceSession(sessionOfAddress());
     addEventListener("hashchange", follow);
     return () => removeEventListener("hashchange", follow);
   }, []);
@@ -132,6 +134,11 @@ function Lab({ chartData }: { readonly chartData: ChartData }) {
           cut a connection or slow down a disk, and watch how they recover.
         </p>
         {hasBrokenLink && <p role="alert">The link is damaged, so this is not the shared run.</p>}
+        {session.replayNotice !== null && (
+          <p role="status">
+            <b>{session.replayNotice}</b>
+          </p>
+        )}
       </header>
       <nav class="controls" aria-label="Controls">
         <button

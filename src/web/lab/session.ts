@@ -4,6 +4,7 @@
  */
 import { Shell } from "../../client/shell/shell.ts";
 import type { ConsoleLine } from "../player/shell.tsx";
+import { secondsText } from "../player/state-texts.ts";
 import { type Action, LabEnsemble } from "./lab-ensemble.ts";
 import { FIRST_SCENARIO, type Scenario, type TimedAction } from "./scenario-text.ts";
 
@@ -37,6 +38,9 @@ export class LabSession {
   /** The actions of the given scenario that are still to come. */
   readonly #pendingActions: TimedAction[];
 
+  /** Whether the scenario has come from a link. */
+  readonly #isShared: boolean;
+
   /** It is created for the first command. */
   #shell: Shell | null = null;
   #lastCommand: Promise<void> = Promise.resolve();
@@ -44,7 +48,8 @@ export class LabSession {
   /** Whether time is being advanced. That is asynchronous, and may outlast an animation frame. */
   #isAdvancing = false;
 
-  constructor({ seed, servers, actions }: Scenario = FIRST_SCENARIO) {
+  constructor({ seed, servers, actions }: Scenario = FIRST_SCENARIO, { isShared = false } = {}) {
+    this.#isShared = isShared;
     this.ensemble = new LabEnsemble({ seed, servers });
     this.servers = servers;
     this.#pendingActions = [...actions];
@@ -57,6 +62,18 @@ export class LabSession {
       servers: this.servers,
       actions: [...this.actions, ...this.#pendingActions],
     };
+  }
+
+  /** How far the replay of a shared run is; null if this run is not one. */
+  get replayNotice(): string | null {
+    if (!this.#isShared) return null;
+
+    const [next] = this.#pendingActions;
+    if (next === undefined) return "The shared run has been replayed. You can go on from here.";
+    return (
+      `This is a replay of a shared run. Actions still to come: ${this.#pendingActions.length}, ` +
+      `the next at ${secondsText(next.atMs)}.`
+    );
   }
 
   /** The shell's prompt with its state, but without the server list, which never changes here. */

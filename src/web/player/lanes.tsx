@@ -18,7 +18,7 @@ export interface LaneMessage {
   readonly arrivesMs: number;
   /** Whether the receiver has no record of it: it was lost, or its receiver was restarted since. */
   readonly isUnconfirmed?: boolean;
-  /** Whether it is known not to arrive. Its arrow then ends halfway. */
+  /** Whether it is known not to arrive. Its arrow then ends in a cross, before the next lane. */
   readonly isLost?: boolean;
 }
 
@@ -156,7 +156,7 @@ export function Lanes({
         ))}
         {visibleMessages.map((message) => {
           const from = { x: x(message.from), y: y(message.sentMs) };
-          const share = message.isLost ? 0.5 : 1;
+          const share = message.isLost ? laneWidth / 2 / Math.abs(x(message.to) - from.x) : 1;
           const to = {
             x: from.x + share * (x(message.to) - from.x),
             y: from.y + share * (y(message.arrivesMs) - from.y),
@@ -185,6 +185,7 @@ export function Lanes({
               <title>{`${message.from} to ${message.to}: ${fullText}${caveat}`}</title>
               <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
               {hasArrived && <circle cx={to.x} cy={to.y} r={2.5} />}
+              {message.isLost && <path d={`M${to.x - 4} ${to.y - 4}l8 8m0 -8l-8 8`} />}
               {claimSpace(left, middle.y - 5, text) && (
                 <text x={middle.x} y={middle.y - 2}>
                   {text}
