@@ -11,8 +11,7 @@ import { metricsPage } from "./metrics-page.ts";
 import { type Page, pagesIn, titleOf } from "./page.ts";
 import { NAMED_PAGES, PARTS } from "./parts.ts";
 import type { Content } from "./render.ts";
-import { readSettingFields } from "./setting-fields.ts";
-import { settingsPage } from "./settings-page.ts";
+import { SETTINGS_PAGE } from "./settings-page.ts";
 
 /** @param say is told of each step that takes a while */
 export async function collectContent(say: (step: string) => void): Promise<Content> {
@@ -22,7 +21,11 @@ export async function collectContent(say: (step: string) => void): Promise<Conte
 
   const written = paths
     .filter((path) => path.endsWith(".md") && (inDocs.includes(path) || NAMED_PAGES.includes(path)))
-    .map((path) => ({ path, markdown: repository.get(path)! }));
+    .map((path) => ({
+      path,
+      markdown: repository.get(path)!,
+      ...(path === SETTINGS_PAGE && { frontMatter: { pageClass: "settings" } }),
+    }));
 
   const files = await demoFiles(say);
   files.set("logo.svg", readFileSync(join(GENERATOR, "logo.svg")));
@@ -36,7 +39,6 @@ export async function collectContent(say: (step: string) => void): Promise<Conte
     ...written,
     ...folderLists(written),
     ...DEMO_PAGES,
-    settingsPage(await readSettingFields()),
     await metricsPage(),
     ...(await apiPages()),
   ];

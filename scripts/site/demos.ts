@@ -1,6 +1,7 @@
 /**
  * What runs in the site: the lab, the viewer of charts, two reports of fault runs and the history
- * of the bench. Each is the HTML file that our tools write, in a frame below the site's top bar.
+ * of the bench. Each is the HTML file that our tools write. All but the viewer are shown in a
+ * frame below the site's top bar.
  */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -26,14 +27,6 @@ const DEMOS = [
     text:
       "Disks, clocks and the network are simulated here, so you can stop the time. " +
       "[Other ways to watch servers](../watching.md).",
-  },
-  {
-    name: "charts",
-    file: "app/charts/index.html",
-    title: "The chart viewer",
-    text:
-      "These are the statecharts that the servers execute. Select an arrow to see its guard, its " +
-      "effects and its source code. [How to read them](../charts/README.md).",
   },
   {
     name: "valid",
@@ -64,11 +57,20 @@ const DEMOS = [
 
 const pathOf = (name: string) => `docs/demo/${name}.md`;
 
+/**
+ * The viewer needs the whole window, and keeps its selection in the address. With a target,
+ * VitePress does not take the link for one of its own pages.
+ */
+export const CHART_VIEWER = { link: "/app/charts/index.html", target: "_self" };
+
 /** The entry of the top bar. */
 export const DEMO_MENU = {
   text: "See it run",
   activeMatch: "^/demo/",
-  items: DEMOS.map(({ name, title }) => ({ text: title, link: linkTo(pathOf(name)) })),
+  items: [
+    { text: "The chart viewer", ...CHART_VIEWER },
+    ...DEMOS.map(({ name, title }) => ({ text: title, link: linkTo(pathOf(name)) })),
+  ],
 };
 
 export const DEMO_PAGES: readonly Page[] = DEMOS.map(({ name, file, title, text }) => ({

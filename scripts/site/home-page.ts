@@ -1,6 +1,7 @@
 /** The first page of the site. */
 import { PRODUCT_VERSION } from "../../src/common/version.ts";
 import { zabPicture } from "../diagrams/zab/picture-element.ts";
+import { CHART_VIEWER } from "./demos.ts";
 import { type Page, SiteError } from "./page.ts";
 
 const HERO = {
@@ -31,7 +32,7 @@ const FEATURES = [
     details:
       "Election, Zab and sessions are statecharts. The servers run the same charts that are " +
       "drawn and model-checked.",
-    link: "/demo/charts",
+    ...CHART_VIEWER,
     linkText: "Open the chart viewer",
   },
   {

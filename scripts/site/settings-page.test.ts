@@ -1,7 +1,8 @@
-/** These tests invent the comments, and need no TypeDoc. test/pages checks the real page. */
 import { expect, test } from "vitest";
+import { inCheckout } from "../../harness/checkout.ts";
 import { DEFAULTS, KEY_NAMES, ruleFor } from "../../src/server/config/keys/config-keys.ts";
-import { settingsPage } from "./settings-page.ts";
+import { readSettingFields } from "./setting-fields.ts";
+import { SETTINGS_PAGE, settingsPage } from "./settings-page.ts";
 
 /** The rows of a page on which the named fields have these comments. */
 function rowsWith(comments: Readonly<Record<string, string>> = {}) {
@@ -12,7 +13,7 @@ function rowsWith(comments: Readonly<Record<string, string>> = {}) {
     comment: comments[name] ?? "A setting.",
   }));
 
-  const rows = settingsPage(fields).markdown.matchAll(/^\| `(.+?)`[^|]*\| (.+?) +\| (.+?) +\|$/gm);
+  const rows = settingsPage(fields).matchAll(/^\| <a .*?a>`(.+?)`[^|]*\| (.+?) +\| (.+?) +\|$/gm);
   return [...rows].map(([, key, shownDefault, meaning]) => ({
     key: key!,
     shownDefault: shownDefault!,
@@ -23,6 +24,14 @@ function rowsWith(comments: Readonly<Record<string, string>> = {}) {
 function meaningOf(key: string, comments: Readonly<Record<string, string>> = {}): string {
   return rowsWith(comments).find((row) => row.key === key)!.meaning;
 }
+
+test("the committed page is up to date, and each key has its own anchor", async () => {
+  const page = settingsPage(readSettingFields());
+  await expect(page).toMatchFileSnapshot(inCheckout(SETTINGS_PAGE));
+
+  const anchors = page.match(/<a id="[\w-]+">/g)!;
+  expect(new Set(anchors).size).toBe(rowsWith().length);
+});
 
 test("every key has one row", () => {
   const keys = rowsWith().map(({ key }) => key);

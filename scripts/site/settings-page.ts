@@ -7,8 +7,11 @@ import { DEFAULTS, KEYS, ruleFor } from "../../src/server/config/keys/config-key
 import type { KeyRule } from "../../src/server/config/keys/key-rule.ts";
 import { budgetsFor } from "../../src/server/config/keys/limit-keys.ts";
 import { kibibytes, yesNo } from "../../src/server/config/keys/value-kinds.ts";
-import { type Page, SiteError } from "./page.ts";
+import { SiteError } from "./page.ts";
 import { SETTINGS_FILE, type SettingField } from "./setting-fields.ts";
+
+/** The page is committed. settings-page.test.ts writes it, when it runs with --update. */
+export const SETTINGS_PAGE = "docs/zoo-cfg.md";
 
 /** The heading for the keys of each interface of settings, and of each set of TLS settings. */
 const SECTIONS: Readonly<Record<string, string>> = {
@@ -36,16 +39,20 @@ const DEPENDS_ON_MEMORY = Object.keys(budgetsFor({ processBytes: 0, heapBytes: 0
 const INTRODUCTION = `# Settings
 
 Use this page to look up a key of \`zoo.cfg\`: its default, its meaning and the values that it
-takes. The tables are generated from the code that reads the file.
+takes. The tables are generated from [the code](../src/server/config/settings.ts) that reads the file.
 
 A key that is marked with <sup>-D</sup> can also be given on the command line as a Java system
 property, as in Apache ZooKeeper. Keys that begin with \`zoetrope.\` exist only in Zoetrope.
 
-[Operate](guide/operate.md) shows a whole file, with the \`server.N\` lines that list the members of
-an ensemble. If you miss a key of Apache ZooKeeper, see [the differences](differences/README.md).`;
+Every server requires [\`dataDir\`](#datadir), and clients need a port: [\`clientPort\`](#clientport),
+or one in the server's own \`server.N\` line. An ensemble also requires
+[\`initLimit\`](#initlimit), [\`syncLimit\`](#synclimit), a \`server.N\` line for each member, and the
+file \`myid\` in \`dataDir\`. [Operate](guide/operate.md) shows a whole file.
+
+If you miss a key of Apache ZooKeeper, see [the differences](differences/README.md).`;
 
 /** @throws SiteError if a setting has no comment */
-export function settingsPage(fields: readonly SettingField[]): Page {
+export function settingsPage(fields: readonly SettingField[]): string {
   const sections = new Map(Object.keys(SECTIONS).map((name) => [name, [] as string[][]]));
 
   // The file has the fields in an order that makes sense to a reader.
@@ -57,7 +64,7 @@ export function settingsPage(fields: readonly SettingField[]): Page {
       }
 
       rows.push([
-        `\`${key}\`${rule.isSystemProperty ? " <sup>-D</sup>" : ""}`,
+        `<a id="${anchorOf(key)}"></a>\`${key}\`${rule.isSystemProperty ? " <sup>-D</sup>" : ""}`,
         defaultOf(rule),
         `${meaningOf(comment, rule)}<br><small>Value: ${escaped(rule.expected)}.</small>`,
       ]);
@@ -68,11 +75,12 @@ export function settingsPage(fields: readonly SettingField[]): Page {
     ([name, rows]) =>
       `## ${SECTIONS[name]}\n\n${markdownTable([["key", "default", "meaning"], ...rows])}`,
   );
-  return {
-    path: "docs/zoo-cfg.md",
-    markdown: [INTRODUCTION, ...tables].join("\n\n"),
-    frontMatter: { pageClass: "settings" },
-  };
+  return [`${INTRODUCTION}\n`, ...tables].join("\n");
+}
+
+/** The anchor that a heading with the key would have, to which the site's search therefore leads. */
+function anchorOf(key: string): string {
+  return key.toLowerCase().replaceAll(".", "");
 }
 
 /** The default as one would write it in zoo.cfg. */

@@ -93,7 +93,9 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
   test("the search finds a function, a setting and a written page", async () => {
     const addresses = {
       serversFromDns: "api/zoetrope.html#serversfromdns",
-      connection_throttle_fill_count: "zoo-cfg.html#throttling-of-new-connections",
+      connection_throttle_fill_count: "zoo-cfg.html#connection_throttle_fill_count",
+      dataDir: "zoo-cfg.html#datadir",
+      syncLimit: "zoo-cfg.html#synclimit",
       "fuzzy snapshots slices": "design/scheduling.html#fuzzy-snapshots-in-slices",
     };
     await open("");
@@ -101,7 +103,13 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
     for (const [words, address] of Object.entries(addresses)) {
       await page.locator("#local-search button").click();
       await page.locator("#localsearch-input").fill(words);
-      await page.locator(`a.result[href^="/zoetrope/${address}"]`).first().click();
+      const hit = page.locator(`a.result[href^="/zoetrope/${address}"]`).first();
+      await hit.waitFor();
+      const hits = await page
+        .locator("a.result")
+        .evaluateAll((all) => all.map((it) => it.getAttribute("href")));
+      expect(hits.slice(0, 3), words).toContain(await hit.getAttribute("href"));
+      await hit.click();
       await expect.poll(() => page.url()).toContain(site + address);
     }
   });
@@ -132,11 +140,13 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
   });
 
   test("the viewer shows a chart, and its export can be fetched", async () => {
-    await open("demo/charts.html");
-    await frame().getByRole("link", { name: "leader", exact: true }).click();
-    await frame().getByRole("group", { name: "leader", exact: true }).waitFor();
+    await open("");
+    await page.getByText("Open the chart viewer").click();
+    await page.getByRole("link", { name: "leader", exact: true }).click();
+    await page.getByRole("group", { name: "leader", exact: true }).waitFor();
+    expect(page.url()).toBe(`${site}app/charts/index.html#leader`);
 
-    const file = await frame().getByRole("link", { name: "SCXML" }).getAttribute("href");
+    const file = await page.getByRole("link", { name: "SCXML" }).getAttribute("href");
     expect(await (await fetch(`${site}app/charts/${file}`)).text()).toContain("<scxml");
   });
 

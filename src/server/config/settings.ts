@@ -18,9 +18,15 @@ export interface Settings
     TransportSettings {
   /** The length of a tick, which is the unit of initLimit, syncLimit and other limits. */
   readonly tickTimeMs: number;
-  /** How long a learner may take to connect to its leader and to synchronize. */
+  /**
+   * How long a learner may take to connect to its leader and to synchronize. An ensemble requires
+   * it, such as 10.
+   */
   readonly initLimitTicks: number | null;
-  /** How long a leader and a synchronized learner may hear nothing from each other. */
+  /**
+   * How long a leader and a synchronized learner may hear nothing from each other. An ensemble
+   * requires it, such as 5.
+   */
   readonly syncLimitTicks: number | null;
   /** How long a learner may take to connect; null: the same as initLimit. */
   readonly connectToLearnerMasterLimitTicks: number | null;

@@ -28,9 +28,18 @@ function configureMarkdown(markdown) {
   markdown.renderer.render = (...args) => render(...args).replaceAll(/\{(?=\{)/g, "&#123;");
 }
 
-/** The index of the search needs no coloured code, which takes most of the time. */
+/** The row of a setting: its key, its default and its meaning. */
+const SETTING = /^\| <a id=.*?`(.+?)`.*?\|(.*?)\|(.*)\|$/gm;
+
+/**
+ * The index of the search needs no coloured code, which takes most of the time. The search finds
+ * only sections, so each setting becomes one.
+ */
 function renderForSearch(source, environment, markdown) {
-  return markdown.render(source.replaceAll(/^( *```)\w+$/gm, "$1"), environment);
+  const plain = source
+    .replaceAll(/^( *```)\w+$/gm, "$1")
+    .replaceAll(SETTING, "\n### $1\n\nDefault: $2. $3\n");
+  return markdown.render(plain, environment);
 }
 
 export default {

@@ -15,7 +15,7 @@ import type { ValueKind } from "./value-kinds.ts";
 type Outcome = "accepted" | "wrong" | { readonly replacedBy: string };
 
 export interface KeyRule {
-  /** The field that the key sets. Its comment explains the key in the site's table of settings. */
+  /** The field that the key sets. Its comment explains the key in docs/zoo-cfg.md. */
   readonly field: keyof Settings;
 
   /** If `field` is a set of TLS settings: the one of them that the key sets. */
