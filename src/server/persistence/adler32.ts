@@ -1,7 +1,7 @@
 /**
  * Adler-32 (RFC 1950), the checksum of every logged txn and every byte of a snapshot. It is
  * implemented here because node:zlib does not export it, and with a library, a write of 1 KB would
- * cost 13 % more CPU time (docs/evidence/benchmarks.md). Long inputs use vector instructions.
+ * cost more CPU time (docs/evidence/benchmarks.md). Long inputs use vector instructions.
  *
  * ```ts
  * let sum = ADLER_START;
