@@ -105,7 +105,8 @@ const ONLY_CONNECT =
 
 export const command = commandLine(
   prefixOf("bench"),
-  `${IS_PACKAGE ? ONLY_CONNECT : ""}Without options: shows whether your change made the throughput, latency or round trip of a
+  `${IS_PACKAGE ? ONLY_CONNECT : ""}Without options: shows whether your change made the
+  throughput, latency or round trip of a
   read-heavy load worse. Changed files are compared with HEAD, a branch with the commit at
   which it left main, and an unchanged main with a recent commit. That commit is built, and its
   servers alternate with those of the working tree. Takes up to five minutes, and needs an

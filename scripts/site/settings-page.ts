@@ -39,15 +39,15 @@ const DEPENDS_ON_MEMORY = Object.keys(budgetsFor({ processBytes: 0, heapBytes: 0
 const INTRODUCTION = `# Settings
 
 Use this page to look up a key of \`zoo.cfg\`: its default, its meaning and the values that it
-takes. The tables are generated from [the code](../src/server/config/settings.ts) that reads the file.
+takes. The tables are generated from [the code](../src/server/config/settings.ts).
 
 A key that is marked with <sup>-D</sup> can also be given on the command line as a Java system
 property, as in Apache ZooKeeper. Keys that begin with \`zoetrope.\` exist only in Zoetrope.
 
-Every server requires [\`dataDir\`](#datadir), and clients need a port: [\`clientPort\`](#clientport),
-or one in the server's own \`server.N\` line. An ensemble also requires
-[\`initLimit\`](#initlimit), [\`syncLimit\`](#synclimit), a \`server.N\` line for each member, and the
-file \`myid\` in \`dataDir\`. [Operate](guide/operate.md) shows a whole file.
+Every server requires [\`dataDir\`](#datadir), and clients need a port:
+[\`clientPort\`](#clientport), or one in the server's own \`server.N\` line. An ensemble also
+requires [\`initLimit\`](#initlimit), [\`syncLimit\`](#synclimit), a \`server.N\` line for each
+member, and the file \`myid\` in \`dataDir\`. [Operate](guide/operate.md) shows a whole file.
 
 If you miss a key of Apache ZooKeeper, see [the differences](differences/README.md).`;
 
@@ -78,7 +78,7 @@ export function settingsPage(fields: readonly SettingField[]): string {
   return [`${INTRODUCTION}\n`, ...tables].join("\n");
 }
 
-/** The anchor that a heading with the key would have, to which the site's search therefore leads. */
+/** The anchor that a heading with the key would have. The site's search leads there. */
 function anchorOf(key: string): string {
   return key.toLowerCase().replaceAll(".", "");
 }

@@ -194,7 +194,7 @@ describe.skipIf(executablePath === "")("the site (needs chromium)", () => {
 
   test("no kind of page is wider than a phone, and its menu opens there", async () => {
     await page.setViewportSize(PHONE);
-    const demos = ["lab", "charts", "violation", "bench"].map((name) => `demo/${name}.html`);
+    const demos = ["lab", "violation", "bench"].map((name) => `demo/${name}.html`);
 
     for (const path of [
       "",

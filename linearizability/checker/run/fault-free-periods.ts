@@ -80,9 +80,9 @@ export function outagesOf(history: History): { readonly from: number; readonly t
 }
 
 /**
- * Returns, for each fault, the longest time between two successful writes that overlaps the fault or
- * the pause after it. An outage that spans several faults counts in full for each of them. null: no
- * client wanted to write.
+ * Returns, for each fault, the longest time between two successful writes that overlaps the fault
+ * or the pause after it. An outage that spans several faults counts in full for each of them. null:
+ * no client wanted to write.
  */
 export function timesWithoutWrites(
   history: History,

@@ -275,7 +275,8 @@ const SESSION: Annotations = {
     "A session lives while its client is heard, through any server; an idle client sends pings. " +
     "It ends when the client closes it, or when the leader has heard nothing for the session's " +
     "timeout. A lost connection does not end it: the client moves to another server. Nor does a " +
-    "failover, because a new leader starts all timeouts again. Its ephemeral nodes, such as locks, are deleted when it ends.",
+    "failover, because a new leader starts all timeouts again. Its ephemeral nodes, such as " +
+    "locks, are deleted when it ends.",
   related: ["write-access", "forwarded-write", "lease-renewal", "client-connection"],
   normalWay: ["unknown", "live", "closing", "closed"],
   staysOpen: true,

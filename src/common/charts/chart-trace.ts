@@ -3,8 +3,8 @@
  * buffer, which is shown to operators and after an assertion failure. Each step is also passed to
  * an optional sink, which writes the trace file, and to any watchers.
  *
- * Recording most steps only overwrites one slot of the ring. Nothing is formatted, and events are not
- * kept, because they may refer to network buffers that are reused.
+ * Recording most steps only overwrites one slot of the ring. Nothing is formatted, and events are
+ * not kept, because they may refer to network buffers that are reused.
  */
 import type { EventObject } from "xstate";
 import { assert } from "../assert.ts";

@@ -198,7 +198,8 @@ function describeLeadersFate(
   sources: readonly ServerReport[],
 ): string {
   if (isSilence(step)) {
-    return `fell silent, and was given up at ${time}: it was paused or cut off, or its machine failed`;
+    const causes = "it was paused or cut off, or its machine failed";
+    return `fell silent, and was given up at ${time}: ${causes}`;
   }
 
   const leader = sources.find(({ status }) => status?.server === leaderId);

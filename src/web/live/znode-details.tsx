@@ -1,4 +1,4 @@
-/** The selected znode on the live page: an editor for its data, buttons that change it, its stat. */
+/** The selected znode on the live page: an editor for its data, its buttons and its stat. */
 import { useState } from "preact/hooks";
 import { timeText } from "../player/state-texts.ts";
 import { conflicts, isUnsaved } from "./drafts.ts";
