@@ -106,12 +106,11 @@ const ONLY_CONNECT =
 export const command = commandLine(
   prefixOf("bench"),
   `${IS_PACKAGE ? ONLY_CONNECT : ""}Without options: shows whether your change made the
-  throughput, latency or round trip of a
-  read-heavy load worse. Changed files are compared with HEAD, a branch with the commit at
-  which it left main, and an unchanged main with a recent commit. That commit is built, and its
-  servers alternate with those of the working tree. Takes up to five minutes, and needs an
-  otherwise idle machine. If something is slower, both are then profiled to show the cause. The
-  run is added to a history, which its page shows.
+  throughput, latency or round trip of a read-heavy load worse. Changed files are compared with
+  HEAD, a branch with the commit at which it left main, and an unchanged main with a recent commit.
+  That commit is built, and its servers alternate with those of the working tree. Takes up to five
+  minutes, and needs an otherwise idle machine. If something is slower, both are then profiled to
+  show the cause. The run is added to a history, which its page shows.
 
   Exit code: 1 if something is confirmed to be worse, and 2 if nothing could be measured. An
   undecided result is not a failure.`,
