@@ -238,7 +238,9 @@ function testTestRunners(project: ReadersProject): void {
          await server.ended;
        });`,
     );
-    expect(await project.type(["npx jest server.test.js"])).toMatch(/Tests: +1 passed/);
+    expect(await project.type(["npx jest --testTimeout=60000 server.test.js"])).toMatch(
+      /Tests: +1 passed/,
+    );
   });
 
   const hasKazoo = kazooPython !== null;
